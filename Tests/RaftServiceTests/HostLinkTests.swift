@@ -41,7 +41,7 @@ struct HostLinkTests {
     }
   }
 
-  @Test("What waits for a server that has hung is given up")
+  @Test("A call to a hung host fails before its timeout")
   func hung() async throws {
     let loop = try EventLoop.start(named: "test-hung")
     let port = try await Listener.bind(to: .loopback(port: 0), on: loop) { accepted in

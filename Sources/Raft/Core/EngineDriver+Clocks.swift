@@ -1,6 +1,7 @@
 import RaftConcurrency
 
-// Compares the members' wall clocks. The engine gets the result as the timestamp of a proposal.
+// Derives the timestamps of new entries from the members' wall clocks, so that one wrong clock does
+// not set the cluster's time. The engine only sees the resulting timestamp of each proposal.
 extension EngineDriver {
   /// The timestamp for a new entry; `nil` unless this node leads and has read enough clocks.
   mutating func clusterTime(of core: RaftCore) -> Timestamp? {
@@ -29,15 +30,16 @@ extension EngineDriver {
     return time
   }
 
-  /// Whether this leadership is so new that running members may not have responded yet.
+  /// Whether this leadership is so new that healthy members may not have responded yet.
   mutating func expectsFirstResponses() -> Bool {
     self.now < self.clocks.since + self.core.configuration.electionTimeoutMin
   }
 
   /// Updates the cluster's time at the end of a turn.
   ///
-  /// While the log is ahead of the wall clocks, only its entries tell a restarted server how much time
-  /// has passed. So an idle leader then appends blank ones, seldom enough for a group to become quiescent.
+  /// While the log's time is ahead of the wall clocks, a restarted server can learn only from the
+  /// entries how much time has passed. An idle leader therefore appends blank entries, but so
+  /// seldom that a group can still become quiescent.
   mutating func followClocks() {
     self.updateClocks()
     guard self.clocks.isLogAhead, self.failure == nil, self.space.shortage == nil,
@@ -54,7 +56,8 @@ extension EngineDriver {
   private mutating func updateClocks() {
     let leadership = self.engine.leadershipNow()
     if case let end = self.engine.log.last, end != self.clocks.log.end {
-      // A leader's turn began before the timestamp was taken, so its instant would gain time.
+      // On a leader, the turn began before the entry was stamped. Pairing the timestamp with the
+      // start of the turn would make the log's clock run fast.
       let now = leadership == nil ? self.now : self.core.clock.now()
       self.clocks.log.note(
         end, stamped: self.engine.lastTimestamp, at: now, isLeader: leadership != nil)
@@ -71,17 +74,22 @@ extension EngineDriver {
     }
   }
 
+  /// Recomputes the cluster's time from the members' clocks, and reports newly found clock skew.
   @inline(never)
   private mutating func compareClocks() {
     guard let membership = self.engine.effective else { return }
     let core = self.core
-    let (before, wasLogAhead) = (self.clocks.skews, self.clocks.isLogAhead)
+    let before = self.clocks.skews
+    let wasLogAhead = self.clocks.isLogAhead
     self.clocks.note(logged: self.engine.lastTimestamp, at: self.now)
-    let (start, time, end) = (core.clock.now(), core.clock.timestamp(), core.clock.now())
+    let start = core.clock.now()
+    let time = core.clock.timestamp()
+    let end = core.clock.now()
     self.clocks.note(time, of: core.id, readBetween: start, and: end)
     self.clocks.review(in: membership, at: self.now, canWait: self.expectsFirstResponses())
     self.clocks.reviewDue = self.now.advanced(byNanoseconds: core.tickInterval)
-    let (clock, skews) = (self.clocks.offset == nil ? nil : self.clocks.log, self.clocks.skews)
+    let clock = self.clocks.offset == nil ? nil : self.clocks.log
+    let skews = self.clocks.skews
     core.logClock.withLock { $0 = clock }
     if self.clocks.isLogAhead, !wasLogAhead {
       core.log(

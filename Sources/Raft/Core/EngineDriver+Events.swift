@@ -1,14 +1,15 @@
 import RaftConcurrency
 
 extension EngineDriver {
-  /// Passes an event to the engine; messages that are not for this node are rejected first.
+  /// Handles one event from the mailbox, usually by passing it to the engine.
   mutating func handle(_ event: consuming Event) {
     switch consume event {
     case .input(.flushed(let io)):
       self.flushed(io)
     case .input(.transferResponded(nil, from: let peer, under: let vote)):
       self.step(.transferResponded(nil, from: peer, under: vote))
-      // The transfer target is unreachable, perhaps as the whole cluster stops, so do not wait.
+      // The transfer's target is unreachable, perhaps because the whole cluster is stopping. A node
+      // that is shutting down does not wait for it.
       if self.isTransferringBeforeShutdown { self.failure = .shutdown }
     case .input(.snapshotBuilt(let meta)):
       self.core.snapshotFailures.withLock { $0.snapshot = .none }
@@ -82,7 +83,10 @@ extension EngineDriver {
     self.step(.appendReceived(request.header, self.incomingRuns, from: sender, requestID))
   }
 
-  /// Fills `incomingRuns`; its memory can be reused since the engine keeps none of it after a step.
+  /// Fills `incomingRuns` from `incoming`.
+  ///
+  /// The array is overwritten in place, which is safe since the engine keeps none of it after a
+  /// step.
   private mutating func noteIncomingRuns() {
     while self.incomingRuns.count > self.incoming.count { self.incomingRuns.removeLast() }
     for index in self.incoming.indices {
@@ -133,6 +137,7 @@ extension EngineDriver {
     }
   }
 
+  /// Sends the response to an append, with this node's state digest, clock, version and disk room.
   private mutating func respondLater(
     _ reply: AppendReplyTo, _ response: Response, to sender: NodeID
   ) {
@@ -155,7 +160,8 @@ extension EngineDriver {
     return self.hint(at: leader)
   }
 
-  /// The leader, for requests that were bound to another leadership; it may be this node.
+  /// The current leader, which may be this node, for requests that were bound to another
+  /// leadership.
   var presentLeader: LeaderHint? { self.engine.leader.map { self.hint(at: $0) } }
 
   func hint(at id: NodeID) -> LeaderHint {

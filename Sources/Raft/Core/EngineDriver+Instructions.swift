@@ -71,17 +71,20 @@ extension EngineDriver {
 
   private var store: any LogStore { self.core.logStore }
 
+  /// Tells the engine at once if the store has made a write durable synchronously.
   private mutating func handleDurability(_ durability: Durability, _ io: IOID) {
     if case .flushed = durability { self.flushed(io) }
   }
 
+  /// Appends a leader's new entries: the open batch of commands, or entries without payloads.
   private mutating func appendProposed(_ run: EntryRun, _ io: IOID) {
     let chunk: EntryChunk
     let writers: [Writer]
     var opened: Instant?
     if run.kind == .command {
       var writes = self.takeBatch()
-      // The source learns the outcome from the envelopes.
+      // Writes from the `WriteSource` need no writers here, since the source learns each outcome
+      // when its envelope is applied.
       if !writes.bounds.isEmpty {
         writes.writers.removeAll { $0.form == .batch || $0.form == .fireAndForget }
       }
@@ -103,6 +106,7 @@ extension EngineDriver {
     self.handleDurability(durability, io)
   }
 
+  /// Appends the given range of the entries in the message that is being handled.
   private mutating func appendReceived(from first: LogIndex, through last: LogIndex, _ io: IOID) {
     for index in self.incoming.indices {
       guard let slice = self.incoming[index].clamped(from: first, through: last) else { continue }
@@ -134,6 +138,7 @@ extension EngineDriver {
     }
   }
 
+  /// Has committed entries applied, inline if possible and otherwise by the worker.
   private mutating func apply(through logID: LogID) {
     let last = logID.index
     if let monitor { self.openBatches.committed(through: last, at: self.now, monitor) }
@@ -149,17 +154,18 @@ extension EngineDriver {
     if self.core.worker.backlogBytes >= min(self.core.configuration.pendingBytesMax, free),
       items.allSatisfy({ $0.writers.isEmpty })
     {
-      // The machine lags too far behind: it reads these entries from the log store later.
+      // The worker's backlog is too large, so it reads these entries from the log store later.
       self.core.worker.applyStored(items[0].slice.first...last)
     } else {
       self.core.worker.add(.apply(items))
     }
   }
 
-  /// Whether the next entries have a timer that would run on the event loop of a host.
+  /// Whether the entries to apply fire a timer that would run inline on a host's event loop.
   ///
-  /// The timers of many groups are often due together. Each group learns only for itself that its machine is slow,
-  /// so the calls and heartbeats of all groups would wait for one slow timer of each.
+  /// The timers of many groups are often due together, and each group finds out separately that its
+  /// machine is slow. Applied inline, one slow timer of each group would delay the calls and
+  /// heartbeats of all groups.
   private func hasHostedTimer(through last: LogIndex) -> Bool {
     guard self.core.hosting != nil, self.core.worker.applying.inline != nil else { return false }
     return self.core.worker.machine.hasTimer(
@@ -178,7 +184,8 @@ extension EngineDriver {
       self.tail.unapplied.distance(to: last) < core.configuration.inlineApplyEntriesMax,
       !self.hasHostedTimer(through: last), worker.enter(received: self.installsHandled)
     else { return false }
-    // A leader's own run is what it records.
+    // Only a follower needs to look ahead for the leader's record of actions. On the leader,
+    // applying the entries is what produces that record.
     if self.tail.unapplied < last, self.engine.leadership == nil {
       worker.machine.preview(
         self.tail.find(from: self.tail.unapplied, through: last, bytesMax: .max))
@@ -244,7 +251,7 @@ extension EngineDriver {
   mutating func receive(_ report: Input) {
     switch report {
     case .applied(let logID, let byteCount):
-      // The report is stale: the core has since applied these or further entries inline.
+      // The report is stale if the core has since applied these or later entries inline.
       guard logID.index >= self.engine.applied.nextIndex else { return }
       self.workerBytesHandled += UInt64(byteCount)
       if let monitor { self.openBatches.applied(through: logID.index, at: self.now, monitor) }
@@ -254,10 +261,11 @@ extension EngineDriver {
     self.step(report)
   }
 
-  /// The time in nanoseconds from the start of a turn to the end of its apply; if it is exceeded
-  /// twice in a row, the worker applies all entries for a while.
+  /// The time limit for applying entries inline, in nanoseconds from the start of the turn.
+  ///
+  /// If it is exceeded twice in a row, the worker applies all entries for a while.
   private static let inlineApplyTimeMax: Int64 = 1_000_000
-  /// The same limit, in nanoseconds, at which a single slow apply is enough.
+  /// The time in nanoseconds after which a single slow inline apply hands applying to the worker.
   private static let inlineApplyPauseMax: Int64 = 10_000_000
 
   /// Notifies the senders of submitted commands that these are committed.
@@ -280,6 +288,7 @@ extension EngineDriver {
     self.commitNotices.removeFirst(ready.count)
   }
 
+  /// Passes the received snapshot to the worker, which restores the state machine from it.
   private mutating func install(_ meta: SnapshotMeta) {
     guard let snapshot = self.received, snapshot.meta == meta else {
       preconditionFailure("\(meta) was not received: \(String(describing: self.received?.meta))")

@@ -1,5 +1,5 @@
 extension EngineDriver {
-  /// Publishes the state at the end of a turn in the metrics.
+  /// Publishes the node's state in its metrics, at the end of a turn.
   mutating func publish() {
     self.pruneDigests()
     self.closeForgottenLinks()
@@ -127,7 +127,7 @@ extension Metrics {
     }
   }
 
-  /// Publishes the rejections of peers that still reject messages; returns the changed part.
+  /// Publishes the reasons of the peers that still reject messages; returns which parts changed.
   fileprivate mutating func show(_ rejections: [NodeID: PeerRejection]) -> MetricsParts {
     let present = rejections.filter { id, _ in
       guard case .failing? = self.replication.first(where: { $0.id == id })?.trouble else {
@@ -141,6 +141,7 @@ extension Metrics {
     return changed
   }
 
+  /// Assigns the value to the field if it differs, and then adds `part` to the changed parts.
   @inline(__always)
   fileprivate static func put<Value: Equatable>(
     _ value: Value, _ field: inout Value, _ part: MetricsParts, _ changed: inout MetricsParts

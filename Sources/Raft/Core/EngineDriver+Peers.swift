@@ -10,7 +10,7 @@ extension EngineDriver {
     return contact
   }
 
-  /// The link to a member, created if it is new or has moved; `nil` if the node is no member.
+  /// The link to a member, created if it is new or has moved; `nil` if the node is not a member.
   mutating func link(to id: NodeID) -> PeerLink? {
     self.closeOutdatedLinks()
     for index in self.links.indices where self.links[index].id == id { return self.links[index] }
@@ -27,7 +27,7 @@ extension EngineDriver {
 
   /// Closes the links to members whose addresses have changed.
   private mutating func closeOutdatedLinks() {
-    // The position identifies the membership, so nothing has changed if it is the same.
+    // A log position identifies a membership, so an equal position means equal addresses.
     let effective = self.engine.membership.effective.logID
     guard self.linksChecked != effective, let membership = self.engine.effective else { return }
     self.linksChecked = effective
@@ -64,6 +64,9 @@ extension EngineDriver {
     self.engine.roleNow(of: link.id) ?? link.member.role
   }
 
+  /// Sends a peer the entries through `last`, or as many as fit into one message.
+  ///
+  /// Entries that are no longer in memory are read from the log store by a task, outside the turn.
   mutating func sendAppend(
     to id: NodeID, _ header: AppendHeader, through last: LogIndex, message: UInt64,
     isSized: Bool
@@ -168,6 +171,10 @@ extension EngineDriver {
     }
   }
 
+  /// Starts a task that sends a peer the newest snapshot, and reports the outcome to the engine.
+  ///
+  /// If that snapshot is only the mark of a durable machine, the task freezes the current state and
+  /// sends that instead. A witness gets only the snapshot's metadata.
   mutating func sendSnapshot(to id: NodeID, _ vote: Vote, session: UInt64, message: UInt64) {
     let sent = SentRequest(peer: id, session: session, message: message, at: self.now)
     guard let link = self.link(to: id) else {

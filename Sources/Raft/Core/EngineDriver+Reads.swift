@@ -54,6 +54,7 @@ extension EngineDriver {
     return .notLeader(self.leaderHint)
   }
 
+  /// Starts a task that requests one read index from the leader for a batch of reads.
   private mutating func ask(_ batch: WaitingReads.ReadIndexBatch, over link: PeerLink) {
     let contact = self.contact(to: link.id)
     let core = self.core

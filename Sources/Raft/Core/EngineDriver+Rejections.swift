@@ -1,10 +1,10 @@
-/// Why an append, a heartbeat or a snapshot of this leader was not taken.
+/// Why a peer did not accept an append, a heartbeat or a snapshot from this leader.
 struct PeerRejection: Hashable {
   let reason: String
   /// Set if the peer objected to the message header.
   let ofContact: ContactRefusal?
 
-  /// The rejection in an error; `nil` if the peer has not responded.
+  /// Extracts the rejection from a request's error; `nil` if the peer did not respond at all.
   init?(_ error: any Error) {
     switch error as? TransportError {
     case .unreachable?, .connectionLost?, .timedOut?:
@@ -23,7 +23,7 @@ struct PeerRejection: Hashable {
 }
 
 extension ContactRefusal {
-  /// The description, without advice that a server with peers follows by itself.
+  /// The description for log output, without advice that a server with peers follows automatically.
   fileprivate var reasonForLogs: String {
     guard case .wrongIncarnation = self else { return self.description }
     return "the receiver's data was replaced, so it does not count until it has joined again"
@@ -34,11 +34,13 @@ extension ContactRefusal {
 extension EngineDriver {
   // MARK: The sender
 
+  /// Tells the engine that a request to a peer has failed, and reports a new reason to watchers.
   mutating func requestFailed(_ error: any Error, _ sent: SentRequest) {
     let peer: NodeID = sent.peer
     if let rejection = PeerRejection(error) {
       let isRepeated: Bool = self.rejections.updateValue(rejection, forKey: peer) == rejection
-      // The engine ignores the failure of a snapshot after a later heartbeat has succeeded.
+      // A repeated reason is reported again if the engine does not count the peer as failing. That
+      // happens when a snapshot fails after a later heartbeat has succeeded.
       let isNews: Bool = !isRepeated || !self.engine.isFailing(peer)
       if self.engine.isLeader, isNews, self.core.events.isWatched {
         self.notify([.replicationRejected(by: peer, reason: rejection.reason)])
@@ -55,10 +57,10 @@ extension EngineDriver {
 
   // MARK: The receiver
 
-  /// How long the same rejection of one sender is not reported again.
+  /// The minimum time between two reports of the same rejection of one sender.
   private static let rejectionInterval: Duration = .seconds(60)
 
-  /// The rejection of entries that do not fit on the disk.
+  /// The error for entries that do not fit on the disk.
   var noRoom: RequestError {
     .unavailable(
       self.core.logStore.shortage.map { "the log store takes no commands: \($0)" }
@@ -72,7 +74,7 @@ extension EngineDriver {
     reply(.failure(error))
   }
 
-  /// Reports that this node rejects an append, a heartbeat or a snapshot.
+  /// Tells watchers that this node rejects a message, unless the same reason was reported recently.
   mutating func noteRejection(_ error: RequestError, of sender: NodeID) {
     guard self.core.events.isWatched else { return }
     var reason: String = error.description

@@ -23,8 +23,9 @@ extension EngineDriver {
     self.notify(self.states.note(digest, of: sent.peer))
   }
 
-  /// At the end of a turn, drops the digests of removed members, or of all peers unless this node
-  /// leads.
+  /// Drops the digests of removed members at the end of a turn.
+  ///
+  /// A node that does not lead drops the digests of all peers.
   mutating func pruneDigests() {
     guard case .leading = self.engine.role else {
       self.states.forgetPeers()
@@ -35,6 +36,7 @@ extension EngineDriver {
     self.states.keep { membership?.member($0) != nil }
   }
 
+  /// Reports states that now differ or agree again, and starts an audit if one differs.
   private mutating func notify(_ changes: [DigestTracker.Change]) {
     guard !changes.isEmpty else { return }
     let events = changes.map { change -> NodeEvent.Change in

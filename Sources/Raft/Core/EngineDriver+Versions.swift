@@ -1,6 +1,8 @@
 extension EngineDriver {
-  /// Raises the machine version to at least this one before the leader's next entry; `false` if
-  /// that must be retried later.
+  /// Raises the machine version to at least `version` before the leader's next entry.
+  ///
+  /// - Returns: `false` if the caller must try again later.
+  /// - Throws: `WriteError.unsupportedVersion` if a replica is not known to support the version.
   mutating func raiseVersion(to version: Int) throws(WriteError) -> Bool {
     switch self.engine.availability(ofVersion: version) {
     case .available:

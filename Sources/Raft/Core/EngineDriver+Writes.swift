@@ -1,5 +1,7 @@
 extension EngineDriver {
   /// Moves the batches of the ``WriteSource`` to the mailbox, unless they have to wait.
+  ///
+  /// `isHolding` is true while flow control keeps new entries from being sent to any voter.
   mutating func takeOfferedWrites(of core: RaftCore, holding isHolding: Bool) {
     guard self.batch.writes.ends.isEmpty, core.mailbox.takeOffer(holding: isHolding) else { return }
     core.source?.takeBatches(as: self.engine.leadershipNow()) {
@@ -53,8 +55,10 @@ extension EngineDriver {
     self.engine.hasQuorumContact && self.engine.transferTarget == nil
   }
 
-  /// Puts the versions that the writes need into force, or rejects those writes; `false` if they
-  /// wait.
+  /// Raises the machine version as far as the batch needs, and rejects the writes for which it
+  /// cannot.
+  ///
+  /// - Returns: `false` if the batch must wait for a later turn.
   private mutating func provideVersions() -> Bool {
     while let version = self.batch.writes.needs.lazy.map(\.version).max() {
       do {

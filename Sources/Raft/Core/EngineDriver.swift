@@ -1,27 +1,34 @@
 import RaftConcurrency
 import Synchronization
 
-/// Owns a node's engine and carries out its instructions; ``TurnRunner`` runs its turns.
+/// Connects a node's engine, which does no I/O, to its stores, its peers and its state machine.
 ///
-/// Each turn takes all that waits in the mailbox, gives it to the engine, and carries out the
-/// engine's instructions in order. The driver never waits: disks, peers and the machine report back
-/// through the mailbox.
+/// The driver works in *turns*, which ``TurnRunner`` runs one at a time. Each turn takes everything
+/// that waits in the mailbox, gives it to the engine, and carries out the engine's instructions in
+/// order. It ends by publishing the metrics and setting the next deadline.
+///
+/// The driver never waits, so a slow disk, peer or machine cannot block a turn. Work that takes
+/// time runs elsewhere, and reports back through the mailbox. Only the current turn has access to
+/// the driver, so its state needs no lock.
 struct EngineDriver {
   let core: RaftCore
   let incarnation: Incarnation
   var engine: Engine
   var tail: LogTail
   var links: [PeerLink] = []
-  /// The membership whose addresses the links were last compared with.
+  /// The position of the membership whose addresses the links were last compared with.
   var linksChecked: LogID?
   /// The number of members, this node included, in the membership `membersCounted`.
   var memberCount = Int.max
+  /// The position of the membership for which `memberCount` was computed.
   var membersCounted: LogID?
   /// The requests that wait for the engine's response, by request ID.
   var pendingRequests: [UInt64: PendingRequest] = [:]
   /// The request being handled; it moves to `pendingRequests` only if its response has to wait.
   var currentRequest: PendingRequest?
-  /// Its request ID, or 0; comparing `currentRequest` with `nil` would copy the request.
+  /// The ID of `currentRequest`, or 0 if there is none.
+  ///
+  /// Code tests this instead, since comparing `currentRequest` with `nil` would copy the request.
   var currentRequestID: UInt64 = 0
   /// The engine's state as last reported to watchers of events.
   var eventBaseline = EventBaseline()
@@ -29,31 +36,34 @@ struct EngineDriver {
   var reads = WaitingReads()
   /// The received snapshot that the engine is deciding on.
   var received: (any StoredSnapshot)?
-  /// The writes that the log store has taken and not reported as durable.
+  /// The writes that the log store has accepted, but not yet reported as durable.
   var unflushed = UnflushedWrites()
   var space: SpaceState
   /// The state digests of this node and, on a leader, of its peers.
   var states: DigestTracker
   /// The vote of the newest write that is known to be durable.
   var durableVote: Vote
+  /// The sequence number of the newest write that is known to be durable.
   private var durableWrite: UInt64 = 0
   /// Whether something is measured in this turn; `plan` says what.
   var isMeasuring = false
   var plan = Instruments.Plan()
   var planVersion: UInt64 = 0
+  /// The server's record of write latencies; `nil` on a bare node.
   var monitor: WriteMonitor?
+  /// The batches whose commit and apply times are being measured for `monitor`.
   var openBatches = OpenBatches()
   /// Whether a new recorder needs the values of all gauges.
   var areGaugesDue = false
   /// The entries of the message that is being handled.
   var incoming: [EntrySlice] = []
-  /// The same entries without payloads, as the engine gets them.
+  /// The entries of `incoming` without their payloads, as the engine gets them.
   var incomingRuns: [EntryRun] = []
   /// The commit notices of submitted commands whose batch is only partly committed.
   var commitNotices: [CommitNotice] = []
   /// The writer that waits for the blank entry that is being proposed.
   var barrier: [Writer] = []
-  /// Why peers rejected the last message.
+  /// Why each peer rejected this node's last message to it.
   var rejections: [NodeID: PeerRejection] = [:]
   /// The reasons for which this node has lately rejected messages, and when each was reported.
   var reportedRejections: [NodeID: (reason: String, at: Instant)] = [:]
@@ -79,9 +89,11 @@ struct EngineDriver {
   var clocks: ClusterClock
   var catchUp = CatchUp()
   var problems = ProblemList()
+  /// The events and writes that were taken from the mailbox for this turn.
   var batch = Mailbox.Batch()
   /// An empty array whose memory the writers of the next batch use.
   var spareWriters: [Writer] = []
+  /// A buffer that `execute()` reuses for the engine's instructions.
   var instructions: [Instruction] = []
   private var lastRequestID: UInt64 = 0
   /// Tasks that the core's task starts after the turn.
@@ -91,12 +103,14 @@ struct EngineDriver {
   /// The deadline of the last timer that was started.
   var alarm: Instant
   let isHosted: Bool
-  /// The version of the host's present servers that the engine knows.
+  /// The version of the host's list of present servers that the engine was last given.
   var presenceVersion: UInt64 = 0
+  /// The time at the start of the current turn.
   var now: Instant
   /// When the clock was last read: at the start of the turn, or after the core applied entries.
   var clockRead: Instant
   private var recorder: FlightRecorder?
+  /// Receives each input before the engine does.
   private let observer: (@Sendable (Input) -> Void)?
 
   /// Creates the engine from the recovered state.
@@ -135,7 +149,7 @@ struct EngineDriver {
     core.flight.withLock { $0 = mapping }
   }
 
-  /// The first turn: it has no events, but time may have passed.
+  /// Runs the first turn, which has no events but lets the engine act on the time that has passed.
   mutating func begin() {
     if let pause = self.pause { self.note(pause) }
     if self.isHosted {
@@ -176,12 +190,12 @@ struct EngineDriver {
     if self.failure == nil { self.setDeadline() }
   }
 
-  /// Starts a task that runs beside the turns and ends at the latest with the core's task.
+  /// Queues a task that starts after this turn, and ends at the latest with the core's task.
   mutating func spawn(_ task: @escaping @Sendable () async -> Void) {
     self.tasks.append(task)
   }
 
-  /// The tasks to start; only the core's own task can start them.
+  /// Removes and returns the queued tasks; only the core's own task can start them.
   mutating func takeTasks() -> [@Sendable () async -> Void] {
     guard !self.tasks.isEmpty else { return [] }
     defer { self.tasks = [] }
@@ -207,20 +221,22 @@ struct EngineDriver {
     for link in self.links { link.close() }
   }
 
-  /// Bytes of writes that are not both applied and durable, and of notices that wait.
+  /// The bytes of writes that are not yet both applied and durable, plus those of queued notices.
   mutating func pendingBytes(of core: RaftCore) -> Int {
     max(self.tail.unappliedBytes + core.worker.backlogBytes, self.unflushed.byteCount)
       + core.notices.byteCount
   }
 
-  /// What limits further writes now.
+  /// The current load, from which the mailbox decides whether to admit further writes.
   mutating func load(of core: RaftCore, holding isHolding: Bool) -> Mailbox.Load {
     Mailbox.Load(
       pendingBytes: self.pendingBytes(of: core) + self.batch.writes.memoryByteCount,
       holdsWrites: isHolding, isBlocked: !self.batch.writes.ends.isEmpty)
   }
 
-  /// Handles events before writes, so that votes and heartbeats never wait behind a long batch.
+  /// Handles the events of the batch, and then its writes.
+  ///
+  /// In that order, votes and heartbeats never wait for a long batch of writes.
   mutating func work(of core: RaftCore) {
     if core.instruments.hasChanged(since: self.planVersion) { self.planMeasuring() }
     if self.isMeasuring { self.noteTurn(events: self.batch.events.count) }
@@ -247,6 +263,7 @@ struct EngineDriver {
     self.deferredResponses.removeAll()
   }
 
+  /// Gives one input to the engine; `execute()` then carries out the resulting instructions.
   mutating func step(_ input: consuming Input) {
     guard !self.isObserved else {
       self.stepObserved(input)
@@ -257,7 +274,7 @@ struct EngineDriver {
     self.recorder?.end(&self.engine)
   }
 
-  /// Whether a step needs more than the engine and the recorder.
+  /// Whether each step must also be measured, checked, or reported to an observer or host.
   private var isObserved: Bool {
     self.isMeasuring || self.observer != nil || self.core.configuration.invariantChecks.areOn
       || self.core.events.isWatched || self.isHosted
@@ -304,6 +321,7 @@ struct EngineDriver {
     return RequestID(self.lastRequestID)
   }
 
+  /// Moves a request that has not yet had its response into `pendingRequests`.
   @inline(__always)
   private mutating func storeCurrentRequest() {
     guard self.currentRequestID != 0 else { return }
@@ -324,6 +342,7 @@ struct EngineDriver {
     return self.currentRequest.take()
   }
 
+  /// Carries out the engine's instructions in order, until none is left or the node has failed.
   mutating func execute() {
     while !self.engine.instructions.isEmpty, self.failure == nil {
       var instructions: [Instruction] = []

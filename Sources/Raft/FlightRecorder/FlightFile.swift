@@ -121,10 +121,11 @@ enum FlightFile {
     return try Self.begin(path, capacity, try Self.lock(path))
   }
 
-  private static func failure(_ subcommand: String, _ path: String) -> StorageError {
+  /// The error for the current `errno`; `participle` completes "cannot be", as in "opened".
+  private static func failure(_ participle: String, _ path: String) -> StorageError {
     let reason = String(cString: strerror(errno))
     return StorageError(
       errno == ENOSPC ? .full : .io,
-      "the flight recording \(path) cannot be \(subcommand): \(reason); check the directory")
+      "the flight recording \(path) cannot be \(participle): \(reason); check the directory")
   }
 }

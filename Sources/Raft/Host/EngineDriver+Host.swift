@@ -3,8 +3,9 @@ import Synchronization
 
 // The additional work in each turn of a node on a host.
 extension EngineDriver {
-  /// Reports to the engine which servers are present, if that has changed, and purges the kept
-  /// entries if the host wants their space.
+  /// Tells the engine which servers are present, if that has changed.
+  ///
+  /// It also purges the entries that a snapshot covers, if the host has asked for their space.
   mutating func notePresence() {
     defer { self.purgeKeptEntries() }
     guard let host = self.core.hosting?.host,
@@ -16,6 +17,7 @@ extension EngineDriver {
     self.execute()
   }
 
+  /// Purges the log at the host's request, except for entries that peers or the archive need.
   private mutating func purgeKeptEntries() {
     guard self.core.hosting?.takePurgeRequest() == true,
       let through = min(self.engine.firstNeeded ?? LogIndex(.max), self.firstAwaitedByArchive)
@@ -25,16 +27,20 @@ extension EngineDriver {
     self.execute()
   }
 
+  /// Tells the host whether this node is outside its group's membership.
   mutating func noteMembership() {
     self.core.hosting?.note(isOutsider: self.engine.effective?.isMember(self.core.id) != true)
   }
 
-  /// Reports the node's memory use to the host, and sets a timer for the deadline, since a hosted
-  /// node has no ticker.
+  /// Reports the node's memory use and next deadline to the host.
+  ///
+  /// The host sets the timer, since a hosted node has no ticker. A quiescent node also frees its
+  /// buffers.
   mutating func reportTurnToHost(until deadline: Instant) {
     let core = self.core
     guard let hosting = core.hosting else { return }
-    let (isQuiescent, memory) = (self.engine.isQuiescent, hosting.host.memory)
+    let isQuiescent = self.engine.isQuiescent
+    let memory = hosting.host.memory
     if isQuiescent || memory.free < memory.size / 2 { self.tail.shrink() }
     let held = max(self.pendingBytes(of: core), self.tail.bytes)
     let wasAwake = hosting.settle(
@@ -48,7 +54,10 @@ extension EngineDriver {
   private mutating func shrink() {
     if self.batch.isEmpty { self.batch = Mailbox.Batch() }
     if self.pendingRequests.isEmpty { self.pendingRequests = [:] }
-    (self.incoming, self.incomingRuns, self.instructions, self.spareWriters) = ([], [], [], [])
+    self.incoming = []
+    self.incomingRuns = []
+    self.instructions = []
+    self.spareWriters = []
     self.engine.instructions.shrink()
     self.core.mailbox.shrink()
   }

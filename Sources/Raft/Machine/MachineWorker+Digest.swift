@@ -11,13 +11,14 @@ extension MachineWorker {
     }
     guard self.digestInterval > 0 else { return nil }
     let past = slice.first.rawValue % self.digestInterval
-    // Indices stay below 2^62, the interval below 2^63.
+    // The sum cannot overflow: indices stay below 2^62, and the interval below 2^63.
     let index = past == 0 ? slice.first : slice.first + Int(self.digestInterval - past)
     return index <= slice.last ? index : nil
   }
 
-  /// Shortens the slice to `count` entries, or through `stop`; returns the rest, `nil` if there is
-  /// none.
+  /// Shortens the slice to at most `count` entries, and to end no later than `stop`.
+  ///
+  /// - Returns: The entries that were cut off; `nil` if there are none.
   func cut(_ slice: inout EntrySlice, after count: Int, or stop: LogIndex?) -> EntrySlice? {
     var length = min(count, slice.count)
     if let stop { length = min(length, slice.first.distance(to: stop) + 1) }
@@ -35,11 +36,11 @@ extension MachineWorker {
     report(.digested(digest))
   }
 
-  /// The state's digest after an entry where one is due; `nil` if there is none, or if it is
-  /// computed in the background.
+  /// Takes the state's digest after the last applied entry, if one is due there.
   ///
-  /// None is taken while the machine's persisted state is ahead of the applied index, since it is
-  /// not the state after that entry.
+  /// It returns `nil` if none is due, or if the digest is computed in the background. It also
+  /// returns `nil` while `kept`, the position that the machine had persisted, is ahead of
+  /// `applied`, since the state is then not the one after that entry.
   func digest(_ applied: LogID?, kept: LogID?) -> StateDigest? {
     guard self.digestInterval > 0, kept == nil, let index = applied?.index else { return nil }
     if let comparison = self.comparison { return comparison.begin(at: index, of: self.machine) }
@@ -55,8 +56,10 @@ extension MachineWorker {
     report(.digested(digest))
   }
 
-  /// Hashes each copy in a short-lived task; idle logs are not hashed, since a quiescent group
-  /// sends no response that could carry the digest.
+  /// Sets up a hosted node to hash each copy of its state in a short-lived task.
+  ///
+  /// Idle logs are not hashed, since a quiescent group sends no response that could carry the
+  /// digest.
   func startComparisonOnDemand(_ report: @escaping @Sendable (Event) -> Void) {
     self.comparison?.runOnDemand(on: self.backgroundThread(named: "raft-digest")) {
       report(.digested($0))

@@ -25,8 +25,9 @@ extension MachineWorker {
     var canContinue: Bool { self.rest == nil && !self.hasFailed }
   }
 
-  /// After how many entries the clock is read for the first time, and then each time.
+  /// The number of entries that are applied before the clock is first read.
   private static let firstStretch = 32
+  /// The number of entries that are applied between later readings of the clock.
   private static let laterStretch = 512
 
   /// Lets the core apply entries until ``leave(_:)``; `false` unless the machine is synchronous and
@@ -48,8 +49,9 @@ extension MachineWorker {
     return true
   }
 
-  /// Lets the calling thread read the machine until ``leave()``; `false` unless the worker
-  /// is idle, and the machine in memory.
+  /// Lets the calling thread read the machine until ``leave()``.
+  ///
+  /// - Returns: `false` unless the worker is idle and the machine's state is in memory.
   func enterForReading() -> Bool {
     guard self.durability == nil, self.queue.enter() else { return false }
     guard self.workerState.failure == nil else {
@@ -99,7 +101,8 @@ extension MachineWorker {
     }
   }
 
-  /// Applies entries until the time is up.
+  /// Applies entries until the batch ends or its deadline passes; `next` is the next writer's
+  /// index.
   private func applyUntilEnd(
     _ item: LogTail.Item, _ next: inout Int, _ applied: inout Applied
   ) throws(NodeFailure) {

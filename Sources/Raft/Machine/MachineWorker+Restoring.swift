@@ -2,6 +2,9 @@ import RaftConcurrency
 
 extension MachineWorker {
   /// Lets the machine open the state that it persisted itself.
+  ///
+  /// - Returns: `kept` is the last entry that the machine had persisted. `objection` is an error
+  ///   that keeps the node from starting only if its log is empty.
   func recover() async throws(NodeFailure) -> (kept: LogID?, objection: (any Error)?) {
     await self.joinDatabaseBudget()
     // Errors of the start are thrown, but a store remembers corruption only if a node observes it.
@@ -142,12 +145,14 @@ extension MachineWorker {
     self.machine.adopt(terms)
   }
 
-  /// The machine could not apply these entries.
+  /// The failure of the node for an error in applying these entries; an `ApplyPause` pauses it.
   func failure(applying slice: EntrySlice, _ error: any Error) -> NodeFailure {
     (error as? ApplyPause).map(self.pause) ?? self.failure(of: "apply of \(slice)", error)
   }
 
-  /// A call of the machine has thrown; a durable machine's database counts as storage.
+  /// The failure of the node for an error that the machine has thrown in `call`.
+  ///
+  /// A storage error of a durable machine counts as a failure of the storage, not of the machine.
   func failure(of call: String, _ error: any Error) -> NodeFailure {
     if self.durability != nil, let error = error as? StorageError { return .storage(error) }
     return .stateMachine("\(call) threw: \(error)")

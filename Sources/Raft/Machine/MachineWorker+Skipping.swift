@@ -4,9 +4,10 @@ import Synchronization
 extension Membership {
   private static let skippedKey = "raft.skipped"
 
-  /// The entries that no replica may apply: `true` if that is decided, `false` while it is proposed.
+  /// The entries that no replica may apply: `true` if the skip is decided, `false` if proposed.
   ///
-  /// They are in the membership, since a replica knows that before it has applied the entries ahead of it.
+  /// They are stored in the membership, because that takes effect when it is appended. A replica
+  /// that cannot apply an entry would never reach a later command that skips it.
   package var skippedEntries: [LogIndex: Bool] {
     let texts = self.members.compactMap { $0.metadata[Self.skippedKey] }
     let entries = texts.flatMap { $0.split(separator: " ") }.compactMap { word in
@@ -15,7 +16,9 @@ extension Membership {
     return Dictionary(entries) { $0 || $1 }
   }
 
-  /// The members with these entries; each has them, since any of them may leave.
+  /// Returns the members with the newest 256 of these skipped entries in their metadata.
+  ///
+  /// Every member carries the whole list, since any of them may be removed.
   package func members(skipping entries: [LogIndex: Bool]) -> [Member] {
     let words = entries.sorted { $0.key < $1.key }.suffix(256).map {
       ($1 ? "" : "?") + "\($0.rawValue)"
@@ -28,27 +31,34 @@ extension Membership {
   }
 }
 
-/// The entries before which the worker stops.
+/// The entries at which the worker must stop applying, called *stops*.
+///
+/// An entry that crashes the process would do so again after every restart. So the worker waits
+/// before such an entry until it may be tried again, or until an operator has it skipped.
 struct EntryStops: Sendable {
-  /// The entry that the marker holds back or delays.
+  /// The entry that the ``ApplyMarker`` holds back or delays, because processes have ended in it.
   var crashed: LogIndex?
-  /// The entry in which it has ended once, perhaps because of another group.
+  /// An entry that may have ended an earlier process, unless another group was the cause.
+  ///
+  /// The groups of a host retry such entries one at a time, so that a second crash shows the cause.
   var trial: LogIndex?
-  /// See ``Membership/skippedEntries``.
+  /// The entries that the membership lists; see ``Membership/skippedEntries``.
   var listed: [LogIndex: Bool] = [:]
-  /// The entry before which the worker waits, and the last one that it has been given.
+  /// The entries that are held up: from the stop at which the worker waits to the last one given.
   var waiting: ClosedRange<LogIndex>?
-  /// The last entry that the worker has read in order to wait before it, and the timer that this fires.
+  /// The entry before which the worker last began to wait, and the timer that this entry fires.
   var examined: (index: LogIndex, timer: EntryTimer?)?
-  /// The first entry that this process has not taken from a snapshot, and those that it has skipped.
+  /// The first entry after the last snapshot that this process has taken over.
   var first: LogIndex = 0
+  /// The entries that this process has skipped.
   var skipped: Set<LogIndex> = []
 
+  /// All stops, in no particular order.
   fileprivate var indexes: [LogIndex] {
     self.listed.keys + [self.crashed, self.trial].compactMap(\.self)
   }
 
-  /// Whether the worker waits before this entry, and knows what that would do.
+  /// Whether the worker waits before this entry, and has already examined it for a timer.
   fileprivate func waits(before index: LogIndex) -> Bool {
     self.waiting?.lowerBound == index && self.examined?.index == index
   }
@@ -57,16 +67,20 @@ struct EntryStops: Sendable {
 /// What a replica knows about an entry that an operator wants to skip.
 package struct SkipStanding: Codable, Sendable {
   package let mayHaveApplied: Bool
-  /// Whether it waits before the entry, and whether it would do so after a restart.
+  /// Whether the replica's worker waits before the entry.
   package let isWaiting: Bool
+  /// Whether the replica's membership lists the entry, so that it would also wait after a restart.
   package let isListed: Bool
-  /// Names the timer that the entry fires, if the replica waits before it; release 0.6.0 names none.
+  /// A description of the timer that the entry fires, if the replica waits before it.
+  ///
+  /// Release 0.6.0 never sets it.
   package var timer: String?
   /// Whether that timer recurs.
   package var timerRecurs: Bool?
 }
 
 extension RaftNode {
+  /// Describes this replica's state with respect to an entry that an operator wants to skip.
   package func standing(toSkip index: LogIndex) -> SkipStanding {
     let stops = self.core.worker.stops.withLock { $0 }
     let timer: EntryTimer? = stops.waits(before: index) ? stops.examined?.timer : nil
@@ -77,13 +91,14 @@ extension RaftNode {
       timer: timer?.description, timerRecurs: timer.map { $0.removal != nil })
   }
 
-  /// Appends the removal of the timer that an entry fires, if that recurs and would so outlast a skip.
+  /// Appends the removal of the recurring timer that an entry fires, before that entry is skipped.
   ///
-  /// A skipped entry still moves a recurring timer to its next time, as in every release. No replica
-  /// knows that time before the skip is decided, so an entry for it can only follow the removal, and does
-  /// nothing.
+  /// Skipping an entry still moves its recurring timer to the next time, as in every release, so
+  /// the timer would fire again. No replica knows that next time before the skip is decided. An
+  /// entry that fires it can therefore only come after the removal, and has no effect.
   ///
-  /// - Returns: Whether the skip may be decided; `false` unless this node leads and waits before the entry.
+  /// - Returns: Whether the skip may be decided; `false` unless this node waits before the entry,
+  ///   and has appended the removal if one is needed.
   package func removeTimer(ofEntry index: LogIndex) async -> Bool {
     let stops = self.core.worker.stops.withLock { $0 }
     guard stops.waits(before: index) else { return false }
@@ -92,8 +107,8 @@ extension RaftNode {
   }
 }
 
-// Waits before an entry that ends the process, until it is skipped, its delay is over, or the server is
-// restarted.
+// Waits before an entry that crashes the process, until the entry is skipped, its delay is over, or
+// the server is restarted.
 extension MachineWorker {
   /// Changes the stops, and lets a waiting worker look at them again.
   func changeStops(_ change: (inout EntryStops) -> Void) {
@@ -105,19 +120,23 @@ extension MachineWorker {
     if let waiting { self.add(.applyStored(waiting)) }
   }
 
+  /// Whether any stop lies after the last applied entry; it takes no lock.
   @inline(__always)
   func hasStop(after applied: LogID?) -> Bool {
     let end = self.endOfStops.load(ordering: .acquiring)
     return end != 0 && applied.nextIndex.rawValue < end
   }
 
-  /// The first stop among the entries that are not applied, through this one.
+  /// The first stop after `applied` and no later than `last`.
   func stop(after applied: LogID?, through last: LogIndex) -> LogIndex? {
     guard self.hasStop(after: applied) else { return nil }
     return self.stops.withLock(\.indexes).filter { applied.nextIndex <= $0 && $0 <= last }.min()
   }
 
-  /// Applies entries of the log store as far as no stop is in the way.
+  /// Applies entries from the log store through `last`, and handles the stops among them.
+  ///
+  /// It passes over an entry whose skip is decided, and retries an entry that is on trial. At any
+  /// other stop it returns early, and reports that applying is paused.
   func applyAroundStops(
     through last: LogIndex, _ position: inout Position, _ report: @Sendable (Event) -> Void
   ) async throws(NodeFailure) {
@@ -155,14 +174,17 @@ extension MachineWorker {
     }
     self.endWait(before: position, report)
     guard position.applied.nextIndex <= last else { return }
-    // A skip may have been proposed while this replica still said that it waits.
+    // Checks again for stops: a skip may have been proposed while this replica still reported that
+    // it waits.
     guard self.stop(after: position.applied, through: last) == nil else {
       return try await self.applyAroundStops(through: last, &position, report)
     }
     try await self.applyStored(position.applied.nextIndex...last, &position, report)
   }
 
-  /// Waits until no other group of the host repeats its entry, but not for one that hangs.
+  /// Waits until no other group of the host is retrying its own suspect entry.
+  ///
+  /// It gives up after ten seconds, in case that entry hangs.
   private func waitForTrial() async -> Permits? {
     guard let trials = self.hosting?.host.markers?.trials else { return nil }
     let wait = Task(executorPreference: self.clock.taskExecutor) { try? await trials.acquire() }
@@ -174,7 +196,7 @@ extension MachineWorker {
     return await wait.value
   }
 
-  /// Goes on if the stop is gone, or if a snapshot has replaced its entry.
+  /// Resumes applying if the stop was removed, or if a snapshot has replaced its entry.
   func endWait(before position: Position, _ report: (Event) -> Void) {
     guard let waiting = self.stops.withLock(\.waiting),
       self.stop(after: position.applied, through: waiting.lowerBound) == nil
@@ -185,11 +207,14 @@ extension MachineWorker {
     report(.request(DriverRequest { $0.set(.paused, to: nil) }, boundTo: nil))
   }
 
+  /// Reports why applying is paused before an entry, and schedules the retry of a delayed one.
   private func reportWait(before slice: EntrySlice, _ report: (Event) -> Void) {
-    let (index, hasCrashed) = (slice.first, self.stops.withLock(\.crashed) == slice.first)
+    let index = slice.first
+    let hasCrashed = self.stops.withLock(\.crashed) == slice.first
     let timer: EntryTimer? = self.machine.timer(in: slice)
     self.stops.withLock { $0.examined = (index, timer) }
-    // Decoding may be what takes too much memory.
+    // The command is decoded for its name only if that is safe. Decoding may be the very step that
+    // traps, or that takes too much memory.
     let name =
       self.marker?.trapsInDecoding == false && self.marker?.delayed != index
       ? self.marker?.marking(index) { self.machine.nameOfCommand(in: slice) } : nil
@@ -215,7 +240,7 @@ extension MachineWorker {
     report(.request(DriverRequest { $0.set(.paused, to: problem) }, boundTo: nil))
   }
 
-  /// The entry that this replica has applied although the membership skips it.
+  /// The first entry that the membership skips, but that this process has applied; `nil` if none.
   func wronglyApplied(before membership: Membership) -> LogIndex? {
     let decided = membership.skippedEntries.filter(\.value).keys
     guard !decided.isEmpty, !(self.machine is WitnessMachine) else { return nil }
@@ -226,6 +251,7 @@ extension MachineWorker {
 }
 
 extension EngineDriver {
+  /// Passes the membership's list of skipped entries to the worker, if it has changed.
   func noteSkippedEntries() {
     // A witness runs no operation, and is not asked about a skip.
     guard self.core.configuration.role == .replica else { return }
@@ -234,7 +260,9 @@ extension EngineDriver {
     self.core.worker.changeStops { $0.listed = listed }
   }
 
-  /// Appends an envelope although this leader, which is paused, rejects all writes; returns whether it has.
+  /// Appends an envelope on a paused leader, which rejects all ordinary writes.
+  ///
+  /// - Returns: Whether the envelope was appended.
   fileprivate mutating func appendWhilePaused(_ envelope: [UInt8]) -> Bool {
     guard self.engine.isLeader, self.acceptsWrites() else { return false }
     let timestamp: Timestamp = self.confirmedTime()
@@ -248,7 +276,9 @@ extension EngineDriver {
     return self.engine.log.last != end
   }
 
-  /// Purges the entry, since a new member would apply it before it gets the membership that skips it.
+  /// Logs that an entry was skipped, and has it purged after a snapshot.
+  ///
+  /// Otherwise a new member would apply the entry before it received the membership that skips it.
   fileprivate mutating func noteSkipped(_ index: LogIndex, timer: String?) {
     let core = self.core
     var fields: [String: Any] = ["entry": index]
@@ -265,6 +295,7 @@ extension EngineDriver {
 }
 
 extension MachineBox {
+  /// The name of the command in a slice of one entry; `nil` if it has none or cannot be decoded.
   @usableFromInline
   func nameOfCommand(in slice: EntrySlice) -> String? {
     guard slice.chunk.run.kind == .command else { return nil }
@@ -274,6 +305,7 @@ extension MachineBox {
     return command.flatMap { try? commandName(of: Machine.decode($0)) }
   }
 
+  /// The timer that a slice of one entry fires, if any.
   @usableFromInline
   func timer(in slice: EntrySlice) -> EntryTimer? {
     guard slice.chunk.run.kind == .command, self.hasEnvelopes else { return nil }
@@ -281,6 +313,7 @@ extension MachineBox {
     return payload.isEnvelope ? self.envelopes?.timer(firedBy: payload) : nil
   }
 
+  /// Passes over one entry: its envelope is processed, but its command is not applied.
   @usableFromInline
   func skip(_ slice: EntrySlice) throws {
     var payload = PayloadReader(slice.chunk.bytes, slice.byteRange)

@@ -15,9 +15,10 @@ extension MachineWorker {
     await account.beginJob(needsSlot: true)
   }
 
-  /// Where the worker runs; `nil` for the global pool.
+  /// The executor on which the worker runs; `nil` for the global pool.
   ///
-  /// An application's own store keeps one thread, since its transactions may be bound to that.
+  /// An application's own store gets a dedicated thread, since its transactions may be bound to one
+  /// thread.
   func machineThreads(isInPool: Bool) -> (any TaskExecutor)? {
     guard let durability else {
       return isInPool ? self.clock.applicationExecutor : self.clock.workExecutor
@@ -28,17 +29,19 @@ extension MachineWorker {
     return budget.machineThreads
   }
 
-  /// Waits for a slot if the job needs one.
+  /// Begins a job on a hosted database, and waits for a slot in the budget if the job needs it
+  /// open.
   func beginUse(for job: Job, of account: DatabaseAccount) async throws(NodeFailure) {
     guard let needsSlot = job.needsDatabase else { return }
     await account.beginJob(needsSlot: needsSlot)
-    // The node has given the worker up, so the directory may already be that of another replica.
+    // If the node has abandoned the worker meanwhile, the directory may already belong to another
+    // replica.
     guard Task.isCancelled else { return }
     self.reject(job)
     throw .shutdown
   }
 
-  /// Ends a job, or with `nil` the start.
+  /// Tells the budget that a job has ended; `nil` stands for the node's start.
   func endUse(for job: Job?) {
     guard let (store, account) = self.durability?.shared,
       let isUse = job == nil ? true : job?.needsDatabase
@@ -50,7 +53,8 @@ extension MachineWorker {
 }
 
 extension MachineWorker.Job {
-  /// Whether it is likely to use the database; `nil` for the job that closes that.
+  /// Whether the job is likely to need the database open; `nil` if the budget does not count the
+  /// job.
   fileprivate var needsDatabase: Bool? {
     switch self {
     case .apply(let items): items.contains { $0.slice.chunk.run.kind == .command }

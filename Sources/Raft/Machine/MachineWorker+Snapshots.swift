@@ -3,7 +3,7 @@ import Synchronization
 
 // Builds snapshots, and the marks that replace them for a durable machine.
 extension MachineWorker {
-  /// A frozen state with its description.
+  /// An immutable copy of the state, with the metadata of its snapshot.
   struct Frozen: Sendable {
     let meta: SnapshotMeta
     private let state: any FrozenState
@@ -11,10 +11,11 @@ extension MachineWorker {
     init(_ state: any FrozenState, as meta: SnapshotMeta) {
       var meta = meta
       meta.form = state.form
-      (self.meta, self.state) = (meta, state)
+      self.meta = meta
+      self.state = state
     }
 
-    /// Writes the content, unless a value cannot be read back.
+    /// Writes the snapshot's content; it throws if an encoded value could not be read back.
     func write(to writer: any SnapshotWriter) async throws {
       var sink = SnapshotSink(writer)
       sink.writesLegacyEncoding = self.meta.needsLegacyEncoding
@@ -56,6 +57,10 @@ extension MachineWorker {
     return meta.needsLegacyEncoding ? nil : Frozen(durability.freezeMemory(), as: meta)
   }
 
+  /// Freezes the state, and starts a task that writes it to the snapshot store.
+  ///
+  /// While a database has a large change staged, the snapshot is deferred, and tried again after
+  /// each job. A snapshot that cannot be built is reported, and the node continues.
   func buildSnapshot(
     _ position: Position, _ group: inout DiscardingTaskGroup,
     _ report: @escaping @Sendable (Event) -> Void
@@ -67,7 +72,8 @@ extension MachineWorker {
     let frozen: Frozen
     let mark: Frozen?
     do { mark = try self.mark(as: meta) } catch {
-      // A database without its file may be the last copy of the state.
+      // The node keeps running if the database's file was removed, since the open database may be
+      // the last copy of the state.
       guard case .storage(let cause) = error, cause.kind == .missing else { throw error }
       return report(.snapshotFailed(cause))
     }
@@ -105,7 +111,8 @@ extension MachineWorker {
   {
     guard let durability else { return }
     var meta = snapshot
-    (meta.byteCount, meta.contentHash) = (0, 0)
+    meta.byteCount = 0
+    meta.contentHash = 0
     let mark = self.isMark(meta) ? nil : try self.mark(as: meta)
     // A failure is ignored: the next mark replaces the snapshot.
     let stored = try? await mark?.store(in: self.snapshotStore).meta
@@ -129,7 +136,9 @@ extension MachineWorker {
 }
 
 extension MachineWorker.Position {
-  /// The description of a snapshot here; `nil` while the machine is ahead of the applied entries.
+  /// The metadata of a snapshot at this position; `nil` if the machine's state is not the one here.
+  ///
+  /// That is so before the first entry, and while the persisted state is ahead of `applied`.
   var snapshotMeta: SnapshotMeta? {
     guard let applied = self.applied, self.persisted == nil else { return nil }
     return SnapshotMeta(lastLogID: applied, membership: self.membership, timestamp: self.timestamp)

@@ -39,9 +39,12 @@ extension MachineWorker {
     }
   }
 
-  /// Shows the machine later entries until it can apply those through `last`; returns the next to show.
+  /// Lets the machine look ahead at later entries, until it knows enough to apply through `last`.
   ///
-  /// It also reads beyond the commit position, since that is stored late.
+  /// It also reads beyond the commit position, since the stored one may be out of date after a
+  /// restart.
+  ///
+  /// - Returns: The first entry that the machine has not been shown.
   private func preview(from first: LogIndex, for last: LogIndex, of range: ClosedRange<LogIndex>)
     async -> LogIndex
   {
@@ -57,7 +60,7 @@ extension MachineWorker {
     return next
   }
 
-  /// The first of these entries, up to 1 MiB; empty if the range is empty.
+  /// Reads up to 1 MiB of entries from `first` on; the result is empty if the range is.
   func storedEntries(
     from first: LogIndex, through last: LogIndex
   ) async -> Result<[EntrySlice], StorageError> {

@@ -1,7 +1,15 @@
 import RaftConcurrency
 import Synchronization
 
-/// The task that owns the state machine and does one job at a time.
+/// Owns a node's state machine, and runs all work on it as a queue of jobs.
+///
+/// Applying entries, freezing a snapshot and restoring one can take long, and the core must never
+/// wait. So the core queues jobs here. The worker's task does them one at a time, and reports back
+/// through the mailbox. While the worker is idle, the core or a reader may borrow the machine as a
+/// *guest*, which saves a switch between tasks.
+///
+/// Only one of them has the machine at any time, and entries are applied once and in order. After a
+/// failure or a pause, the worker rejects all further jobs, so that no caller waits forever.
 final class MachineWorker: Sendable {
   enum Job: Sendable {
     /// Apply entries that are in memory.
@@ -20,7 +28,7 @@ final class MachineWorker: Sendable {
     case digestIfIdle
     /// Close the database until it is needed again.
     case sleep
-    /// Notice that the group has become quiescent.
+    /// Wake the worker of a group that has become quiescent, so that its task can end.
     case rest
   }
 
@@ -75,32 +83,35 @@ final class MachineWorker: Sendable {
   let queue = JobQueue<Job>()
   let holder = MachineHolder()
   let initialStates = InitialStates()
-  /// Takes the digests of a `Codable` machine that has none; set before the node runs.
+  /// Computes the digests of a `Codable` machine that provides none; set before the node runs.
   @exclusivity(unchecked) nonisolated(unsafe) var comparison: StateComparison?
-  /// Set before the node runs.
+  /// The node's connection to its host, if it has one; set before the node runs.
   @exclusivity(unchecked) nonisolated(unsafe) var hosting: HostedNode?
-  /// Set before the node runs, by a server.
+  /// Times the replica's operations and queries; a server sets it before the node runs.
   @exclusivity(unchecked) nonisolated(unsafe) var callMeter: CallMeter?
-  /// The same, unless the machine measures each operation.
+  /// Times whole batches of commands; `nil` if the machine times each operation itself.
   @exclusivity(unchecked) nonisolated(unsafe) var batchMeter: BatchMeter?
-  /// Used by the worker from taking a job until it asks for the next, and by guests between
-  /// ``JobQueue/enter()`` and ``JobQueue/leave()``: never by both.
+  /// The state that belongs to whoever has the machine, and therefore needs no lock.
+  ///
+  /// The worker has it from taking a job until it asks for the next. A guest has it between
+  /// ``JobQueue/enter()`` and ``JobQueue/leave()``.
   @exclusivity(unchecked) nonisolated(unsafe) var workerState = WorkerState(
     position: Position(applied: nil, membership: .none))
   /// The memory of entries that were handed over and are not yet applied, in bytes.
   private let backlog = Atomic<Int>(0)
   /// How many snapshots are being written.
   let builds = Atomic<Int>(0)
-  /// Set before the worker runs.
+  /// Records which entry is being applied, in case of a crash; set before the worker runs.
   @exclusivity(unchecked) nonisolated(unsafe) var marker: ApplyMarker?
+  /// The entries before which applying must stop.
   let stops = Guarded(EntryStops())
-  /// The index after the last of them.
+  /// The index after the last of `stops`, or 0 if there is none; it is read without the lock.
   let endOfStops = Atomic<UInt64>(0)
-  /// How far a replay can read ahead.
+  /// The last index known to be in the log store, which is how far a replay can read ahead.
   let lastStored = Atomic<UInt64>(0)
   /// The log is purged before this index.
   private let purged = Atomic<UInt64>(0)
-  /// On a host: whether there is a task that ``Job/rest`` would end.
+  /// On a host: whether a task is serving jobs, which ``Job/rest`` would end.
   private let isServing = Atomic(false)
 
   init(
@@ -124,6 +135,7 @@ final class MachineWorker: Sendable {
 
   var backlogBytes: Int { self.backlog.load(ordering: .relaxed) }
 
+  /// Queues a job; `false` if the queue is closed.
   @discardableResult
   func add(_ job: Job) -> Bool {
     if case .apply(let items) = job {
@@ -157,7 +169,9 @@ final class MachineWorker: Sendable {
     self.purged.store(index.next.rawValue, ordering: .releasing)
   }
 
-  /// Notes that the group has become quiescent; a task that begins later sees that by itself.
+  /// Lets the serving task end because the group has become quiescent.
+  ///
+  /// A task that starts later checks for quiescence itself.
   func rest() { if self.isServing.load(ordering: .sequentiallyConsistent) { self.add(.rest) } }
 
   /// Closes the queue to new jobs; the waiting ones are still done.
@@ -174,7 +188,7 @@ final class MachineWorker: Sendable {
 
   /// Does the jobs until the queue is closed; after a failure it rejects them.
   ///
-  /// - Parameter snapshot: The snapshot that the machine has taken at the start.
+  /// `snapshot` is the snapshot from which the node has started, if any.
   func run(
     from start: Position, after snapshot: SnapshotMeta? = nil,
     report: @escaping @Sendable (Event) -> Void
@@ -195,8 +209,8 @@ final class MachineWorker: Sendable {
     guard self.hosting != nil else { return await self.serve(report) }
     self.endUse(for: nil)
     self.startComparisonOnDemand(report)
-    // A task retains its peak stack memory, so each time of activity gets a new task and a
-    // quiescent group stays small.
+    // A task retains its peak stack memory. So each period of activity gets a new task, and a
+    // quiescent group uses little memory.
     while await self.queue.waitForJob() {
       self.isServing.store(true, ordering: .sequentiallyConsistent)
       await withDiscardingTaskGroup { $0.addTask { await self.serve(report) } }
@@ -206,7 +220,7 @@ final class MachineWorker: Sendable {
     self.comparison?.close()
   }
 
-  /// Does jobs until the queue is closed; on a host, until the group is quiescent without any.
+  /// Does jobs until the queue is closed, or on a host until the group is quiescent and has none.
   @inline(never)
   private func serve(_ report: @escaping @Sendable (Event) -> Void) async {
     let isHosted = self.hosting != nil
@@ -263,6 +277,7 @@ final class MachineWorker: Sendable {
     }
   }
 
+  /// Notifies whoever waits for a job that will not be done.
   func reject(_ job: Job) {
     switch job {
     case .lend(let loan):
@@ -313,7 +328,7 @@ final class MachineWorker: Sendable {
     _ items: [LogTail.Item], _ position: inout Position, _ report: @Sendable (Event) -> Void
   ) async throws(NodeFailure) {
     let last = items.last?.slice.last ?? 0
-    // After a wait, earlier entries may still have to be read.
+    // After a wait at a stop, earlier entries may still have to be read from the log store.
     let isInTurn = items.first?.slice.first == position.applied.nextIndex
     guard !self.isSuperseded(position.applied), isInTurn,
       self.stop(after: position.applied, through: last) == nil
@@ -353,11 +368,12 @@ final class MachineWorker: Sendable {
     report(.workerReport(.applied(through: applied, byteCount: byteCount)))
   }
 
+  /// Subtracts a batch from the backlog.
   private func forget(_ item: LogTail.Item) {
     self.backlog.wrappingSubtract(item.slice.memoryByteCount, ordering: .relaxed)
   }
 
-  /// Whether the next entry is purged; the snapshot that contains it is waiting in the queue.
+  /// Whether the next entry to apply is purged, because a snapshot that contains it is queued.
   func isSuperseded(_ applied: LogID?) -> Bool {
     applied.nextIndex.rawValue < self.purged.load(ordering: .acquiring)
   }

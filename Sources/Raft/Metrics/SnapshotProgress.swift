@@ -7,7 +7,9 @@ package struct SnapshotProgress: Sendable {
   /// The time since the transfer began.
   package let elapsed: Duration
 
-  /// Whether the rest takes longer than this at the rate so far; `false` until that rate is known.
+  /// Whether the rest of the transfer would take longer than `limit` at the rate so far.
+  ///
+  /// It is `false` until some bytes have arrived and a second has passed.
   package func outlasts(_ limit: Duration) -> Bool {
     guard self.byteCount > 0, self.elapsed >= .seconds(1) else { return false }
     let rest: Double = Double(self.totalByteCount - self.byteCount) / Double(self.byteCount)
@@ -16,6 +18,6 @@ package struct SnapshotProgress: Sendable {
 }
 
 extension RaftNode {
-  /// `nil` unless this node is receiving a snapshot.
+  /// The progress of the snapshot that this node is receiving; `nil` if there is none.
   package var incomingSnapshot: SnapshotProgress? { self.core.reception.withLock { $0 }?.progress }
 }

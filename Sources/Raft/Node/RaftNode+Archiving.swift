@@ -74,7 +74,9 @@ extension RaftNode {
 }
 
 extension EngineDriver {
-  /// Prepares the purge that follows a snapshot.
+  /// Tells the engine which entries to keep for the archive when it purges after this snapshot.
+  ///
+  /// If many entries are not archived yet, it also asks the archiver to hurry.
   mutating func keepUnarchivedEntries(before snapshot: SnapshotMeta) {
     guard let hold = self.core.setup.withLock({ $0.archive }) else { return }
     self.engine.noteArchived(before: hold.first)
@@ -86,7 +88,9 @@ extension EngineDriver {
     }
   }
 
-  /// The first entry that a host must not purge for space; an archive that lags too far gets a gap.
+  /// The first entry that a host must keep for the archive when it purges to free space.
+  ///
+  /// Nothing is kept once the hold has expired or the disk is tight. The archive then gets a gap.
   var firstAwaitedByArchive: LogIndex {
     guard let hold = self.core.setup.withLock({ $0.archive }), self.now < hold.until,
       !self.core.disk.isTight

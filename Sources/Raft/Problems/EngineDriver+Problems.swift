@@ -1,29 +1,36 @@
 import RaftConcurrency
 import Synchronization
 
-/// The problems that were reported to the core, and what follows from them.
+/// The problems of a replica as its core knows them, and the duties that they withhold.
+///
+/// Problems with evidence are also saved in the log store, so that a restart does not forget them.
 struct ProblemList {
-  /// The worst first.
+  /// The current problems, the worst first.
   fileprivate(set) var reported: [ReplicaProblem] = []
   fileprivate(set) var withheld: ReplicaProblem.Duties = []
-  /// Whether the metrics lack a change.
+  /// Whether the problems have changed since they were last published in the metrics.
   fileprivate(set) var hasChanged = false
-  /// Those that the store has.
+  /// The problems that were last saved in the log store.
   fileprivate var saved: [ReplicaProblem] = []
   fileprivate var isSaving = false
-  /// Whether a membership has named this incarnation; one that joins sees earlier removals too.
+  /// Whether a membership has ever contained this incarnation.
+  ///
+  /// A node that joins also replays memberships without it, which must not count as its removal.
   fileprivate var wasMember = false
   /// Whether the task of a ``StateAudit`` exists.
   var isAuditing = false
-  /// Whether a write has missed its file, so that only a restart ends that problem.
+  /// Whether a write went to a log file that no longer exists; only a restart ends that problem.
   var isLogLost = false
 }
 
 extension EngineDriver {
-  /// Takes over the problems of the former process, and that of a copy, before the first turn.
+  /// Restores the problems that the previous process saved, before the first turn.
+  ///
+  /// It also asks the server whether this data may be a copy, and holds the node if so.
   mutating func restore(_ stored: [ReplicaProblem], wasMember: Bool) throws(StorageError) {
-    (self.problems.saved, self.problems.wasMember) = (stored, wasMember)
-    // Without digests, nothing could end a divergence.
+    self.problems.saved = stored
+    self.problems.wasMember = wasMember
+    // With digests switched off, nothing could end a divergence, so it is dropped.
     var problems = stored.filter {
       $0.kind != .diverged || self.core.configuration.digestInterval > 0
     }
@@ -41,7 +48,7 @@ extension EngineDriver {
     self.publishProblems()
   }
 
-  /// Adds, changes or ends the problem of a kind, and lets the engine act on it.
+  /// Adds or replaces the problem of this kind, or ends it for `nil`, and lets the engine react.
   mutating func set(_ kind: ReplicaProblem.Kind, to problem: ReplicaProblem?) {
     guard kind != .filesMissing || !self.problems.isLogLost else { return }
     self.noteEngineProblems()
@@ -79,7 +86,7 @@ extension EngineDriver {
     if problems[.diverged] != nil { self.startAudit() }
   }
 
-  /// Follows the two problems that the engine finds or ends by a message of its cluster.
+  /// Updates the problems `copy` and `rolledBack`, whose state the engine learns from messages.
   mutating func noteEngineProblems() {
     if !self.engine.isHeld { self.replace(.copy, with: nil) }
     guard let lost = self.engine.lostThrough else { return }
@@ -94,9 +101,13 @@ extension EngineDriver {
     }
   }
 
-  /// Shows the problems to all that decide by them; the metrics come last, since tasks wait for them.
+  /// Publishes the problems and the withheld duties to other threads.
+  ///
+  /// The metrics are published last, so that a task which waits for them sees the rest already
+  /// updated.
   mutating func publishProblems() {
-    let (id, memberships) = (self.core.id, self.engine.membership)
+    let id = self.core.id
+    let memberships = self.engine.membership
     let members = [memberships.committed, memberships.effective].map { $0.membership?.member(id) }
     if members.contains(where: { $0?.incarnation == self.incarnation }) {
       self.problems.wasMember = true
@@ -107,14 +118,18 @@ extension EngineDriver {
     var metrics = self.core.board.latest
     guard metrics.reportedProblems != self.problems.reported || metrics.isRemoved != isRemoved
     else { return }
-    (metrics.reportedProblems, metrics.isRemoved) = (self.problems.reported, isRemoved)
+    metrics.reportedProblems = self.problems.reported
+    metrics.isRemoved = isRemoved
     self.core.withheld.store(self.problems.withheld.rawValue, ordering: .releasing)
     self.core.setup.withLock { $0.problemObserver }?(metrics.problems)
     self.core.board.publish(metrics)
   }
 
+  /// Starts a task that saves the problems with evidence, and retries each second until it
+  /// succeeds.
   private mutating func saveProblems() {
-    let (core, problems) = (self.core, self.problems.reported.filter { $0.evidence != nil })
+    let core = self.core
+    let problems = self.problems.reported.filter { $0.evidence != nil }
     guard problems != self.problems.saved, let store = core.logStore as? any ProblemStore,
       !exchange(&self.problems.isSaving, with: true)
     else { return }
@@ -135,7 +150,8 @@ extension EngineDriver {
       } while !Task.isCancelled
       core.send(
         DriverRequest { driver in
-          (driver.problems.saved, driver.problems.isSaving) = (problems, false)
+          driver.problems.saved = problems
+          driver.problems.isSaving = false
           driver.saveProblems()
         })
     }

@@ -80,7 +80,9 @@ extension RaftNode {
 }
 
 extension EngineDriver {
-  /// Compares digests until this replica knows of no difference; only a server can make the calls.
+  /// Starts a task that compares state digests with the peers until no difference is left.
+  ///
+  /// A bare node cannot make the necessary service calls, so it does nothing.
   mutating func startAudit() {
     guard let repairer = self.core.repairer, !exchange(&self.problems.isAuditing, with: true)
     else { return }
@@ -96,10 +98,14 @@ extension EngineDriver {
     }
   }
 
-  /// Begins or ends this replica's divergence; returns whether the audit goes on.
+  /// Sets or clears this replica's `diverged` problem according to the peers' digests.
+  ///
+  /// - Returns: Whether the audit must continue.
   private mutating func judgeState(by reports: [StateAudit.Report]) -> Bool {
-    let (id, known) = (self.core.id, self.problems.reported[.diverged])
-    // A leader also has the digests of members that do not know the call.
+    let id = self.core.id
+    let known = self.problems.reported[.diverged]
+    // For a member of an older release, which sends no report, a leader uses the digests from its
+    // append responses.
     let others = (self.engine.effective?.voters ?? []).filter { $0 != id }.map { voter in
       reports.first { $0.node == voter }.map(self.states.comparablePart)
         ?? self.states.report(of: voter)

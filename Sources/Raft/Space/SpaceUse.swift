@@ -1,13 +1,14 @@
-/// What a write does to the space on the disks, which decides how much of their reserves it may use.
+/// How a write affects disk space, which decides how much of the reserve it may use.
 @usableFromInline
 package enum SpaceUse: Comparable, Sendable {
-  /// It frees space, or is a step towards that; it may use half of the reserve.
+  /// The write frees space, or is a step towards that; it may use half of the reserve.
   case deletion
-  /// It keeps work going, as the renewal of a lock does.
+  /// The write keeps work going, as the renewal of a lock does; it may use a quarter of the
+  /// reserve.
   ///
-  /// There may be no end of such writes, so they leave a quarter of the reserve to deletions.
+  /// Such writes may never stop, so they leave the second quarter to deletions.
   case upkeep
-  /// It adds data, and gets none of the reserve.
+  /// The write adds data, and may use none of the reserve.
   case growth
 }
 

@@ -1,16 +1,16 @@
-/// The number and the time of some calls that have ended.
+/// The count and the total duration of a set of finished calls.
 package struct CallFigures: Sendable {
   package private(set) var count: Int = 0
   package private(set) var errorCount: Int = 0
-  /// How many have reached the threshold of the ``CallMonitor``.
+  /// How many of the calls took at least the ``CallMonitor``'s threshold for slow calls.
   package private(set) var slowCount: Int = 0
   package private(set) var nanoseconds: Int64 = 0
-  /// The time of the longest one.
+  /// The duration of the longest call; -1 if there was none.
   package private(set) var nanosecondsMax: Int64 = -1
-  /// The name of the longest one.
+  /// The name of the longest call.
   package private(set) var longest: CallName = .command
 
-  /// The figures of no call.
+  /// Creates empty figures.
   init() {}
 
   /// The figures of one call, or of a batch of commands.
@@ -24,7 +24,9 @@ package struct CallFigures: Sendable {
     self.longest = name
   }
 
-  /// The rank in a list that has the busiest last; under a test's clock only the counts differ.
+  /// The key for sorting by load: the total duration, and then the count.
+  ///
+  /// The count decides under a test's virtual clock, where calls take no time.
   package var load: (Int64, Int) { (self.nanoseconds, self.count) }
 
   @inline(__always)
@@ -41,16 +43,17 @@ package struct CallFigures: Sendable {
 
 /// The figures of one name or one replica, both since the start and in the last two intervals.
 ///
-/// Only a call moves it to the next interval, so an idle replica needs no timer.
+/// It advances to the next interval only when a call is added, so an idle replica needs no timer.
 struct CallTally {
   /// The number of the interval of `current`.
   private var interval: Int64 = 0
   private var current = CallFigures()
-  /// Those of the interval just before it.
+  /// The figures of the interval just before `current`.
   private var previous = CallFigures()
-  /// Those of all intervals before it.
+  /// The figures of all intervals before `current`, including `previous`.
   private var earlier = CallFigures()
 
+  /// The figures since the start.
   var total: CallFigures {
     var total: CallFigures = self.earlier
     total.add(self.current)

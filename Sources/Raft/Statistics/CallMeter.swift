@@ -2,9 +2,10 @@ import Synchronization
 
 /// Times the operations and queries of one replica for the ``CallMonitor`` of its server.
 ///
-/// Every replica that runs a call times it, since any of them can be slow or stuck. But only one counts it, so that
-/// sums over servers have each call once. A query, or a command that only the leader runs, counts where it runs. An
-/// entry that all replicas apply counts in the process that has appended it, and so not in a replay.
+/// Every replica that runs a call times it, since any of them can be slow or stuck. But only one
+/// replica counts it, so that a sum over all servers includes each call once. A query, or a command
+/// that only the leader runs, counts where it runs. An entry that all replicas apply counts in the
+/// process that appended it, and therefore not in a replay after a restart.
 package final class CallMeter: Sendable {
   /// A call that has begun; end it exactly once.
   package struct Call {
@@ -18,7 +19,7 @@ package final class CallMeter: Sendable {
       self.finish(count: 1, hasFailed: hasFailed)
     }
 
-    /// Ends a call that every replica runs, for the entry or the batch of entries that ends at this position.
+    /// Ends a call that every replica runs, for the entry or batch that ends at `logID`.
     package func end(at logID: LogID, count: Int = 1, hasFailed: Bool) {
       let isOwn: Bool =
         logID.leader.node == self.meter.node
@@ -40,7 +41,7 @@ package final class CallMeter: Sendable {
   private let node: NodeID
   /// The lowest index at which this process has appended a command.
   private let firstProposed = Atomic<UInt64>(.max)
-  /// The listed queries by their types; a search of so few costs less than a hash.
+  /// The names of the listed queries by type; for so few, a linear search is faster than hashing.
   private let queries: [(type: ObjectIdentifier, name: CallName)]
 
   init(
@@ -61,6 +62,7 @@ package final class CallMeter: Sendable {
     return self.queries.first { $0.type == wanted }?.name ?? .unlistedQuery
   }
 
+  /// Starts timing a call, and makes it visible as running.
   package func begin(_ name: CallName) -> Call {
     let start: Int64 = self.monitor.now
     let slot: Int? = self.monitor.slots.claim(
@@ -68,7 +70,7 @@ package final class CallMeter: Sendable {
     return Call(meter: self, name: name, start: start, slot: slot)
   }
 
-  /// Notes that the replica appends commands from this index on; only for its core.
+  /// Records that the replica appends commands from this index on; only its core may call this.
   func noteProposal(at index: LogIndex) {
     guard index.rawValue < self.firstProposed.load(ordering: .relaxed) else { return }
     self.firstProposed.store(index.rawValue, ordering: .relaxed)
@@ -99,13 +101,15 @@ package protocol MeteredStore: DeferredStore {
   func adopt(_ meter: CallMeter)
 }
 
-/// Measures each batch of a machine whose commands have no names; two readings of the clock for each of them would
-/// cost more than many commands do.
+/// Times whole batches for a machine whose commands have no names.
+///
+/// Reading the clock twice for each command would cost more than many commands do.
 struct BatchMeter: Sendable {
   let meter: CallMeter
-  /// The store that takes over the measuring when it gets the state.
+  /// The store that times the commands itself once it holds the machine's state.
   let store: (any MeteredStore)?
 
+  /// Starts timing a batch; `nil` if it has no commands, or if the store times them.
   func begin(_ slice: EntrySlice) -> CallMeter.Call? {
     guard slice.chunk.run.kind == .command, self.store?.holdsState != true else { return nil }
     return self.meter.begin(.command)
@@ -119,9 +123,10 @@ extension RaftNode {
   /// Reports the calls of this replica to a monitor; call it before the node runs.
   ///
   /// - Parameters:
+  ///   - monitor: The monitor of the server or host.
   ///   - group: The name of the replica's group, on a host.
   ///   - queries: The names of the listed queries.
-  ///   - actions: The buffer through which operations in memory find the meter; `nil` if the commands are none.
+  ///   - actions: The buffer that gives operations the meter; `nil` for raw commands.
   package func measureCalls(
     with monitor: CallMonitor, group: String?,
     queries: [(type: ObjectIdentifier, name: CallName)], operationsThrough actions: ActionBuffer?

@@ -1,7 +1,7 @@
 import RaftConcurrency
 import RaftPlatform
 
-/// Which operations and queries take the time of a server; the groups of a host share one.
+/// Records which operations and queries take a server's time; the groups of a host share one.
 ///
 /// A slow call makes other calls fail, and their errors cannot name it. So the ``CallMeter`` of each replica marks
 /// a call in the ``CallSlots`` while it runs, and then adds its time to the figures of its name and of its replica.
@@ -17,17 +17,17 @@ package final class CallMonitor: Sendable {
     /// `nil` on a server without groups.
     package let group: String?
     package let duration: Duration
-    /// When it has ended; `nil` while it runs.
+    /// When the call ended; `nil` while it runs.
     package let end: Instant?
     /// Whether the writes of its replica wait for it.
     package let blocksWrites: Bool
-    /// Whether it can run in the turn of a core, and so on the thread of the raft port.
+    /// Whether the call can run in a turn of the core, and so block the thread of the Raft port.
     package let canBlockCore: Bool
   }
 
   /// The time that figures cover.
   package enum Period: Sendable {
-    /// The last 30 to 60 seconds; on servers whose clocks agree, they begin at the same time.
+    /// The last 30 to 60 seconds; the period begins at the same time on servers whose clocks agree.
     case recent
     case sinceStart
   }
@@ -35,7 +35,7 @@ package final class CallMonitor: Sendable {
   /// The figures of a period, each list with the busiest first.
   package struct Figures: Sendable {
     package let duration: Duration
-    /// All listed names, and the others if they had a call.
+    /// The figures of every listed name, and of each other name that has ever had a call.
     package let names: [(name: CallName, figures: CallFigures)]
     /// The groups that had a call.
     package let groups: [(name: String, figures: CallFigures)]
@@ -48,15 +48,17 @@ package final class CallMonitor: Sendable {
   }
 
   private struct State {
-    /// By the indexes of the names.
+    /// The figures of each name, indexed by `CallName.index`.
     var tallies: [CallTally] = []
+    /// The names that are shown even without a call.
     var listed: Set<CallName> = []
-    /// By their numbers.
+    /// The replicas, indexed by their numbers.
     var replicas: [Replica] = []
+    /// The numbers of removed replicas, for reuse.
     var freeNumbers: [Int] = []
     /// The last slow call of each name and group.
     var slowCalls: [SlowCall] = []
-    /// When each running call that was reported is due again.
+    /// When to report each running slow call again, in nanoseconds.
     var nextReports: [CallSlots.Call: Int64] = [:]
 
     func slowCall(_ call: CallSlots.Call, at now: Int64, hasEnded: Bool) -> SlowCall {
@@ -81,17 +83,20 @@ package final class CallMonitor: Sendable {
   private static var intervalNanoseconds: Int64 { 30_000_000_000 }
 
   let slots = CallSlots()
-  /// In nanoseconds.
+  /// The duration from which a call counts as slow, in nanoseconds.
   private let threshold: Int64
   /// `nil` for the system's clock, which is read without a call through its protocol.
   private let customClock: (any NodeClock)?
   private let start: Int64
-  /// What to add to an instant so that intervals begin at multiples of the wall clock.
+  /// The offset that aligns the intervals with multiples of 30 seconds on the wall clock.
   private let intervalOffset: Int64
   private let report: @Sendable (SlowCall) -> Void
   private let state = Guarded(State())
 
-  /// - Parameter report: Gets each slow call at its end, on its thread, and those of ``reportRunningCalls()``.
+  /// Creates a monitor for which calls that take at least `threshold` are slow.
+  ///
+  /// `report` receives each slow call when it ends, on the call's thread. It also receives the
+  /// calls that ``reportRunningCalls()`` finds.
   package init(
     threshold: Duration, clock: any NodeClock, report: @escaping @Sendable (SlowCall) -> Void
   ) {
@@ -114,7 +119,7 @@ package final class CallMonitor: Sendable {
 
   // MARK: For the replicas
 
-  /// Gives these names figures even before their first call, so that a rate includes that call.
+  /// Shows these names with zero counts before their first call, so that a rate includes that call.
   package func list(_ names: [CallName]) {
     self.state.withLock { state in
       state.listed.formUnion(names)
@@ -122,7 +127,7 @@ package final class CallMonitor: Sendable {
     }
   }
 
-  /// Returns the replica's number, which is given to another one after ``removeReplica(_:)``.
+  /// Registers a replica, and returns its number, which is reused after ``removeReplica(_:)``.
   func addReplica(of group: String?, queriesBlockWrites: Bool) -> Int {
     self.state.withLock { state in
       let number: Int = state.freeNumbers.popLast() ?? state.replicas.count
@@ -139,7 +144,10 @@ package final class CallMonitor: Sendable {
     }
   }
 
-  /// - Parameter count: How many calls it adds to the figures; 0 if another server counts it.
+  /// Frees the slot of a finished call, adds the call to the figures, and reports it if it was
+  /// slow.
+  ///
+  /// `count` is the number of calls to add. It is 0 if another server counts this one.
   @inline(__always)
   func end(_ call: CallSlots.Call, in slot: Int?, count: Int, hasFailed: Bool) {
     let now: Int64 = self.now
@@ -165,7 +173,8 @@ package final class CallMonitor: Sendable {
       let slow: SlowCall = state.slowCall(call, at: now, hasEnded: true)
       state.slowCalls.removeAll { $0.name == slow.name && $0.group == slow.group }
       state.slowCalls.append(slow)
-      // The calls that one culprit has slowed down must not displace it.
+      // Drops the lowest-ranked call and not the oldest, so that a culprit is not displaced by the
+      // calls that it has slowed down.
       if state.slowCalls.count > Self.slowCallsMax {
         state.slowCalls = Self.ranked(state.slowCalls, at: now).dropLast()
       }
@@ -176,7 +185,9 @@ package final class CallMonitor: Sendable {
 
   // MARK: For the server
 
-  /// Reports the slow calls that are still running: each at first, and then once a minute; call it regularly.
+  /// Reports the slow calls that are still running; call it regularly.
+  ///
+  /// Each call is reported when it is first found, and then once a minute.
   package func reportRunningCalls() {
     let now: Int64 = self.now
     let due: [SlowCall] = self.state.withLock { state in
@@ -195,7 +206,10 @@ package final class CallMonitor: Sendable {
     for call in Self.ranked(due, at: now) { self.report(call) }
   }
 
-  /// The slow calls: the running and then the recent ones, each the longest first; then older ones, the newest first.
+  /// The slow calls, in order of relevance.
+  ///
+  /// Running calls come first and recent ones next, each with the longest first. Older calls
+  /// follow, with the newest first.
   package var slowCalls: [SlowCall] {
     let now: Int64 = self.now
     let calls: [SlowCall] = self.state.withLock { state in
@@ -211,7 +225,7 @@ package final class CallMonitor: Sendable {
     return self.slowCalls.filter { Self.isRecent($0, at: now) }
   }
 
-  /// - Parameter groupsMax: How many of the busiest groups are listed.
+  /// Returns the figures of a period for each name, and for the `groupsMax` busiest groups.
   package func figures(of period: Period, groupsMax: Int) -> Figures {
     let now: Int64 = self.now
     let interval: Int64 = self.interval(at: now)
@@ -245,7 +259,10 @@ package final class CallMonitor: Sendable {
       groups: Array(Self.ranked(groups.map { ($0.key, $0.value) }) { $0 }.prefix(groupsMax)))
   }
 
-  /// The caller must hold the lock, so that no replica of these calls is removed before it is looked up.
+  /// The running calls that have reached the threshold.
+  ///
+  /// The caller must hold the lock, so that their replicas are not removed before they are looked
+  /// up.
   private func runningSlowCalls(at now: Int64) -> [CallSlots.Call] {
     let (limit, isOverflow) = now.subtractingReportingOverflow(self.threshold)
     return isOverflow ? [] : self.slots.calls(begunThrough: limit)

@@ -2,10 +2,11 @@ import RaftConcurrency
 
 /// The name under which the calls of an operation or query are measured.
 ///
-/// It is an index into a table of the process, so that a call finds its figures without hashing a text. Only lists
-/// of operations add to that table, and so neither clients nor tenants can make it grow.
+/// It is an index into a process-wide table, so that a call finds its figures without hashing a
+/// string. Only the application's lists of operations and queries add to that table, so neither
+/// clients nor tenants can make it grow.
 package struct CallName: Hashable, Sendable {
-  /// Whether a call writes or reads; the names label metrics.
+  /// Whether a call writes or reads; the raw values are used as labels of metrics.
   package enum Kind: String, Sendable {
     case operation, query
   }
@@ -13,15 +14,15 @@ package struct CallName: Hashable, Sendable {
   private struct Entry: Hashable {
     let kind: Kind
     let text: String
-    /// What stands for the name in a sentence, if it is not that of a listed operation.
+    /// How a sentence refers to a built-in name; `nil` for a name that the application has listed.
     var phrase: String?
   }
 
-  /// A command that is no operation; in memory, a batch of them.
+  /// A command that is not an operation, or for a state in memory a batch of such commands.
   package static var command: CallName { CallName(index: 0) }
   /// Statements that are written without an operation.
   package static var sqlCommand: CallName { CallName(index: 1) }
-  /// The steps of a schema.
+  /// The steps of a schema migration.
   package static var migration: CallName { CallName(index: 2) }
   /// A statement that is read without a listed query.
   package static var sqlQuery: CallName { CallName(index: 3) }
@@ -30,7 +31,8 @@ package struct CallName: Hashable, Sendable {
   /// A query whose type is not listed.
   package static var unlistedQuery: CallName { CallName(index: 5) }
 
-  /// It begins with the names above, in their order.
+  /// The table of all names; it begins with the built-in names above, in the order of their
+  /// indexes.
   private static let entries = Guarded<[Entry]>([
     Entry(kind: .operation, text: "(command)", phrase: "a command"),
     Entry(kind: .operation, text: "(sql)", phrase: "a SQL command"),

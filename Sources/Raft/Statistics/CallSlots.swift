@@ -1,10 +1,13 @@
 import Synchronization
 
-/// The calls that are running on a server or host, which any thread can list while theirs are stuck.
+/// A lock-free table of the calls that are running on a server or host.
 ///
-/// A call owns a slot from setting its subject until clearing it, and takes no lock. A slot has a start only
-/// while its subject is valid, so a reader that sees one start before and after the subject has read one call.
-/// If all slots are taken, a call is measured all the same, but is not listed until it ends.
+/// Any thread can list the calls, even while the threads that run them are stuck. A call claims a
+/// slot by setting its `subject`, and frees it by clearing that. The slot's `start` is set only
+/// while the subject is valid. So a reader that sees the same start before and after reading the
+/// subject has read one consistent call.
+///
+/// If all slots are taken, a call is still measured, but is not listed until it ends.
 struct CallSlots: ~Copyable, @unchecked Sendable {
   /// A running call.
   struct Call: Hashable {
@@ -15,12 +18,14 @@ struct CallSlots: ~Copyable, @unchecked Sendable {
   }
 
   private struct Slot: ~Copyable {
-    /// The replica's number in the high half, and one more than the name's index in the low one; 0 if it is free.
+    /// Identifies the call, or is 0 if the slot is free.
+    ///
+    /// The high half is the replica's number, and the low half is the name's index plus one.
     let subject = Atomic<UInt64>(0)
     let start = Atomic<Int64>(CallSlots.noStart)
   }
 
-  /// More than the threads of a host that can run calls; a power of two.
+  /// The number of slots: a power of two, and more than the threads of a host that can run calls.
   static var count: Int { 256 }
   private static var noStart: Int64 { .min }
 
@@ -36,7 +41,7 @@ struct CallSlots: ~Copyable, @unchecked Sendable {
     self.slots.deallocate()
   }
 
-  /// Returns the index of the call's slot; `nil` if none is free.
+  /// Claims a slot for a call, and returns its index; `nil` if none is free.
   @inline(__always)
   func claim(for call: Call) -> Int? {
     let subject: UInt64 =
@@ -60,7 +65,7 @@ struct CallSlots: ~Copyable, @unchecked Sendable {
     self.slots[index].subject.store(0, ordering: .releasing)
   }
 
-  /// The running calls that began no later than this.
+  /// The running calls that began no later than `limit`.
   func calls(begunThrough limit: Int64) -> [Call] {
     var calls: [Call] = []
     for index in 0..<Self.count {

@@ -2,9 +2,10 @@ import RaftConcurrency
 
 /// The connection of a ``MessageTransport`` to one member.
 ///
-/// The application's function may ignore its timeout and cancellation, but a node needs every call to end. So
-/// the function runs in a task of its own, and the caller waits only for a promise, which the function, the
-/// timeout or ``close()`` settles first.
+/// The application's exchange function may ignore its timeout and cancellation, but a node needs
+/// every call to end. So the function runs in a task of its own, and the caller waits only for a
+/// promise. That wait ends when the function returns, the timeout passes or ``close()`` is called,
+/// whichever comes first.
 final class MessageConnection: PeerConnection {
   private typealias Outcome = Promise<Result<TransportResponse.Content, TransportError>>
 
@@ -30,7 +31,8 @@ final class MessageConnection: PeerConnection {
   func append(
     _ request: AppendRequest, within limit: Duration
   ) async throws(TransportError) -> AppendResponse {
-    // An entry block has a header of 48 bytes and 4 for each entry; the rest is for its string's delimiters.
+    // An encoded slice has a header of 48 bytes, and 4 bytes for each entry. The other 32 bytes
+    // allow for the delimiters of its string.
     let byteCount: Int = request.entries.reduce(0) { $0 + 80 + 4 * $1.count + $1.byteCount }
     guard byteCount <= self.payloadBytesMax else {
       throw .tooLarge("\(byteCount) bytes of entries exceed the transport's messageBytesMax")
@@ -82,7 +84,8 @@ final class MessageConnection: PeerConnection {
     let sender = SnapshotSender(at: SnapshotRateLimiter(bytesPerSecondMax: nil)) {
       self.calls.withLock { $0 == nil }
     }
-    // The other half of a message is for the snapshot's description, which has the whole membership.
+    // Pieces fill half of a message. The other half is for the snapshot's metadata, which contains
+    // the whole membership.
     return try await sender.send(request, inPiecesOf: self.payloadBytesMax / 2, until: .now + limit)
     {
       (piece, limit) async throws(TransportError) in

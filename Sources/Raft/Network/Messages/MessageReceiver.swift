@@ -21,7 +21,9 @@ public final class MessageReceiver: Sendable {
     }
   }
 
-  /// Passes a request to the node, and returns what the sender must get, also if the node rejects it.
+  /// Passes a request to the node, and returns the response to send back.
+  ///
+  /// A rejection is also returned as a response, and must reach the sender like any other.
   public func respond(to request: TransportRequest) async -> TransportResponse {
     do {
       return TransportResponse(try await self.handle(request.content, request.contact))

@@ -13,7 +13,7 @@ public struct MessageTransport: Transport {
     @Sendable (_ request: TransportRequest, _ member: Member, _ timeout: Duration) async throws ->
     TransportResponse
 
-  /// The room in a message for all but its commands or its piece of a snapshot.
+  /// The bytes of a message that are set aside for everything but its commands or snapshot piece.
   private static let headerBytes: Int = 16 << 10
 
   private let messageBytesMax: Int
@@ -34,7 +34,7 @@ public struct MessageTransport: Transport {
   /// The longest command that fits into a message, where it is written in Base64.
   public var commandBytesMax: Int? { self.payloadBytesMax - (1 << 10) }
 
-  /// How many bytes fit into a message beside its headers.
+  /// How many bytes of payload fit into a message, after its headers and the overhead of Base64.
   private var payloadBytesMax: Int { (self.messageBytesMax - Self.headerBytes) / 4 * 3 }
 
   /// Returns a connection whose messages pass through the function.

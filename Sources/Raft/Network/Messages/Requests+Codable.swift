@@ -124,10 +124,10 @@ extension PieceBody: MessagePart {
   }
 }
 
-/// Bytes in a message.
+/// Bytes in a message, encoded as a Base64 string.
 ///
-/// Encoders write an array of bytes as a list of numbers, which is large and slow. So they are a string in
-/// Base64, with the alphabet for URLs, since some encoders of JSON escape every slash.
+/// Encoders would write an array of bytes as a list of numbers, which is large and slow. The string
+/// uses the alphabet for URLs, since some JSON encoders escape every slash.
 private struct MessageBytes {
   let bytes: [UInt8]
 }

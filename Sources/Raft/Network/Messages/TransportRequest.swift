@@ -14,7 +14,10 @@ public struct TransportRequest: Sendable {
     case unknown(kind: String)
   }
 
-  /// The message header; a network that authenticates its peers compares them with its sender.
+  /// The message header.
+  ///
+  /// A network that authenticates its peers should check that the header names the authenticated
+  /// peer as the sender.
   public let contact: Contact
   package let content: Content
 
@@ -25,7 +28,9 @@ public struct TransportRequest: Sendable {
 }
 
 extension TransportRequest: Codable {
-  /// Decodes a request; one of an unknown kind is decoded too, so that the receiver can say so.
+  /// Decodes a request.
+  ///
+  /// An unknown kind of request is not an error, so that the receiver can report it as unsupported.
   public init(from decoder: any Decoder) throws {
     let fields = try FieldReader(decoder)
     self.contact = try fields.required("contact")
