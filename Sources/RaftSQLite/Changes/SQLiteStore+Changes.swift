@@ -5,7 +5,9 @@ import RaftConcurrency
 import RaftFiles
 import Synchronization
 
-/// The pages of the store's database; unlike its log, this does not keep a connection open.
+/// Reads the pages of the store's applied state.
+///
+/// It refers to the store and not to its write-ahead log, so it does not keep a connection open.
 final class AppliedPages: PageSource {
   private weak var store: SQLiteStore?
 
@@ -25,43 +27,53 @@ final class AppliedPages: PageSource {
 }
 
 extension SQLiteStore {
-  /// What a store needs for changes; but for the first four, only whoever has the machine uses it.
+  /// The state with which a store computes and applies page changes.
+  ///
+  /// Any thread may use the first four properties. The others belong to whoever has the machine.
   final class ChangeState {
     let status = Guarded(ChangeStatus())
     let observers = Guarded<[@Sendable () -> Void]>([])
-    /// `nil` if this build declares none; it is set before the node is created.
+    /// This build's migrations, or `nil` if it declares none; set before the node is created.
     var migrations: SQLiteMigrations?
-    /// While some are pending, the migrations with the texts that the database has recorded for the applied ones.
+    /// This build's migrations, with the database's recorded text for each step that is applied.
     ///
-    /// These are sent to the leader, since one of release 0.6.0 rejects a step that differs by a comment.
+    /// It is `nil` unless some are pending. This list is sent to the leader, since a leader of
+    /// release 0.6.0 rejects a step that differs even by a comment.
     let respelledMigrations = Guarded<SQLiteMigrations?>(nil)
+    /// On the leader: runs commands, and holds their changes until they are applied.
     var evaluator: Evaluator?
     var loan: MachineLoan?
     var lastFailure: CommandFailure?
-    /// What the next change may cost.
+    /// How much disk space the next change may take.
     var room = DiskRoom.unlimited
-    /// The size of the reserve that the room includes a part of.
+    /// The size of the disk's reserve, part of which `room` includes.
     var reserveSize: Int = 0
     var wasDiskTight = false
     var schedule: WorkScheduler?
     var isUpkeepScheduled = false
-    /// For how many seconds no further part has been staged.
+    /// Roughly how many seconds have passed since a part of a large change was last staged.
     var secondsWithoutPart = 0
+    /// The file with the parts of a change that is not complete.
     var parts: PartsFile?
+    /// The copy of a base that is being assembled from those parts.
     var image: BaseImage?
     /// Whether the open batch changes the schema.
     var hasChangedSchema = false
     var conversion: Conversion?
-    /// The notes from before the first base, until its batch ends.
+    /// The notes of the database that the first base has replaced, until the base's batch ends.
     var formerNotes: [UInt8]?
   }
 
-  /// The complete copy of a base, which replaces the database even if the process ends meanwhile.
+  /// The suffix of a complete copy of a base.
+  ///
+  /// Once that file exists, it replaces the database, at the next start if the process ends first.
   static let nextSuffix = "-next"
 
   // MARK: On the leader
 
-  /// Stops the node at any error but a lack of temporary space, which leaves the database intact.
+  /// Runs the body, and discards the pending changes if it throws.
+  ///
+  /// Any error also stops the node, except a lack of space, which leaves the database intact.
   func failingUnlessFull<Value>(_ body: () throws(StorageError) -> Value) throws(StorageError)
     -> Value
   {
@@ -72,6 +84,8 @@ extension SQLiteStore {
     }
   }
 
+  /// Runs the body with the evaluator, which is created on top of the applied pages if there is
+  /// none.
   func evaluate<Value>(_ body: (Evaluator) throws(StorageError) -> Value) throws(StorageError)
     -> Value
   {
@@ -88,6 +102,7 @@ extension SQLiteStore {
     return try self.failingUnlessFull { () throws(StorageError) in try body(evaluator) }
   }
 
+  /// Begins the copy of this database that becomes the common base of all replicas.
   func copyBase() throws(StorageError) -> any StateChange {
     let live = BaseCopy.Live { [layer = self.layer] in
       exchange(&layer.changedPages, with: []) ?? []
@@ -103,7 +118,8 @@ extension SQLiteStore {
     return WatchedChange(copy, self)
   }
 
-  /// Begins a copy for all replicas, or logs and throws that it does not fit.
+  /// Begins a copy of these pages for all replicas; logs and throws if that fails, as on a full
+  /// disk.
   func makeBase(
     of source: any PageSource, live: BaseCopy.Live? = nil,
     progress: @escaping (Double) -> Void = { _ in },
@@ -118,10 +134,13 @@ extension SQLiteStore {
     }
   }
 
+  /// Cancels the running command, and forgets the changes that are not applied yet.
   func discardPending() {
     self.changes.loan?.cancel()
-    (self.changes.evaluator, self.layer.changedPages) = (nil, nil)
-    // Without its former machine, a replica skips the commands before a conversion.
+    self.changes.evaluator = nil
+    self.layer.changedPages = nil
+    // Commands cannot go into the log before a conversion if this build lacks the former machine,
+    // since it would skip them.
     let takesCommands =
       self.takesChanges == false && self.conversion?.version != 1 && self.changes.migrations == nil
     self.changes.status.withLock { $0.takesCommands = takesCommands }
@@ -129,6 +148,10 @@ extension SQLiteStore {
 
   // MARK: On every replica
 
+  /// Applies one part of a change, unless the database already contains its entry.
+  ///
+  /// A small change is applied in memory if possible. The parts of a large one are stored, and the
+  /// last part makes them all take effect. The last part of a base replaces the database.
   func apply(_ part: ChangePart, bytes: PayloadReader, at logID: LogID) throws {
     guard logID.index > self.position?.index ?? 0 else { return }
     if let end = part.end, self.applyAsleep(part, at: logID) { return self.noteApplied(end.state) }
@@ -144,7 +167,8 @@ extension SQLiteStore {
       try writer.pages?.buffer.flush()
       guard let parts = self.changes.parts else { throw StorageError.storeClosed }
       if part.number == 0 {
-        // The leader has given the earlier change up. Its own first entry comes before any part.
+        // A first part means that any earlier change was abandoned. The entry before it has the
+        // same leader, since a leader's first entry is never a part.
         let before = LogID(leader: logID.leader, index: LogIndex(logID.index.rawValue - 1))
         try self.removeParts(after: before)
       }
@@ -184,7 +208,7 @@ extension SQLiteStore {
     if !wasShared { self.logger.log(.notice, "SQL commands now run only on the leader", [:]) }
   }
 
-  /// Returns `false` unless the part is a whole change that the ``PageBuffer`` takes.
+  /// Applies a change in memory; `false` unless it has a single part and fits the ``PageBuffer``.
   private func applyInMemory(_ part: ChangePart, at logID: LogID) throws(StorageError) -> Bool {
     guard part.flags == .last, part.number == 0, self.changes.parts?.content == nil,
       let end = part.end,
@@ -195,10 +219,12 @@ extension SQLiteStore {
     return true
   }
 
+  /// Tells the evaluator which state is applied, and drops it if its pending changes no longer fit.
   private func noteApplied(_ state: PageState) {
     if self.changes.evaluator?.noteApplied(state) == false { self.changes.evaluator = nil }
   }
 
+  /// Adds the stored parts that it lacks to the copy of the base, and returns that copy.
   private func updateImage(_ parts: PartsFile) throws -> BaseImage {
     let image = try self.changes.image ?? BaseImage(beside: self.path, self.layer.space)
     self.changes.image = image
@@ -208,7 +234,9 @@ extension SQLiteStore {
     return image
   }
 
-  /// Makes a base the next database; returns `false` if it lacks a command, and so is dropped.
+  /// Completes the copy of a base, and renames it so that it will replace the database.
+  ///
+  /// - Returns: `false` if the copy was dropped, because it may lack the effect of a command.
   private func finishImage(
     with part: ChangePart, _ end: ChangePart.End, at logID: LogID, _ parts: PartsFile,
     _ writer: Writer
@@ -227,7 +255,7 @@ extension SQLiteStore {
     return true
   }
 
-  /// Replaces the database by the next one, if there is one.
+  /// Replaces the database by the complete copy of a base, if there is one.
   func installNext() throws {
     guard try self.files.status(of: self.path + Self.nextSuffix) != nil else { return }
     try self.removeDatabase()
@@ -235,7 +263,7 @@ extension SQLiteStore {
     try self.files.syncDirectory(FilePath.parent(of: self.path))
   }
 
-  /// Makes the database durable at a position from which it needs no parts, and then removes them.
+  /// Syncs the database at a position from which it needs no stored parts, and then removes them.
   func removeParts(after position: LogID) throws {
     guard let parts = self.changes.parts, parts.content != nil, let writer else { return }
     try parts.sync()
@@ -247,9 +275,10 @@ extension SQLiteStore {
     try self.remove(BaseImage.suffix)
   }
 
-  /// Looks after the write-ahead log even without another write.
+  /// Schedules work on the write-ahead log, so that it happens even if no further write arrives.
   ///
-  /// That continues a checkpoint, frees space and deleted rows, and drops the pages of a given-up change.
+  /// That work continues a checkpoint, frees space, erases deleted rows, and drops the pages of an
+  /// abandoned change.
   func scheduleUpkeep() {
     guard let writer, writer.checkpoints.isUnfinished || writer.log.suspendedCount > 0,
       !exchange(&self.changes.isUpkeepScheduled, with: true)
@@ -277,7 +306,8 @@ extension SQLiteStore {
     // A function that SQLite does not accept is thus found at the start, and not by the first leader.
     try self.extensions.add(to: connection.handle)
     let code = sqlite3_exec(connection.handle, "SELECT 1 FROM _raft_state", nil, nil, nil)
-    var (obstacle, schema) = (String?.none, ChangeStatus.Schema.current)
+    var obstacle: String?
+    var schema = ChangeStatus.Schema.current
     if code & 0xFF == SQLITE_CORRUPT || code == SQLITE_ERROR {
       obstacle =
         "SQLite \(String(cString: sqlite3_libversion())) cannot read the schema, so this server only "
@@ -289,9 +319,10 @@ extension SQLiteStore {
       schema = try self.schema(in: connection)
     }
     self.updateStatus {
-      ($0.obstacle, $0.isUnused) = (obstacle, schema == .unused)
+      $0.obstacle = obstacle
+      $0.isUnused = schema == .unused
       if isReplacement { $0.replacementCount += 1 }
-      // A failure stands until the next attempt.
+      // A failed migration stays in the status until it is attempted again.
       if isReplacement || schema == .current || $0.schema.obstacle == nil { $0.schema = schema }
     }
   }

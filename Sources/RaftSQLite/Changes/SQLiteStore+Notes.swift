@@ -3,8 +3,9 @@ import Raft
 import RaftCodec
 import RaftFiles
 
-// Keeps the responses of keys from before the first base, which are neither in the log nor in the new
-// database, until a mark has them.
+// Notes hold the responses that a retry with an idempotency key may ask for. The first base
+// replaces the database and its notes, and the Raft log cannot reproduce them. So they are kept in
+// a separate file until a mark contains them.
 extension SQLiteStore {
   /// FORMATS.md has the layout of this file.
   static let notesSuffix = "-notes"
@@ -15,7 +16,9 @@ extension SQLiteStore {
     self.changes.formerNotes = notes
   }
 
-  /// Takes the notes of a batch up to that of the first base; returns those that the database must store.
+  /// Sets aside the notes of a batch that precedes or contains the first base.
+  ///
+  /// - Returns: The notes that the database itself must store.
   func keepFormerNotes(_ notes: [UInt8], through position: LogID) throws(StorageError) -> [UInt8] {
     if let conversion {
       if conversion.copy?.seal.logID.leader != position.leader { try self.dropConvertedCopy() }
@@ -37,7 +40,7 @@ extension SQLiteStore {
     }
   }
 
-  /// The content of the file, without its checksum; `nil` if there is none.
+  /// The content of the notes file, without its checksum; `nil` if there is no such file.
   func formerNotes() throws -> [UInt8]? {
     let path = self.path + Self.notesSuffix
     guard try self.files.status(of: path) != nil else { return nil }
@@ -50,7 +53,7 @@ extension SQLiteStore {
     return content
   }
 
-  /// Forgets the notes that a snapshot or mark has made needless.
+  /// Discards the notes through this index, which a snapshot or mark now contains.
   func discardFormerNotes(through index: LogIndex) throws {
     self.conversion?.notes.removeAll { $0.last <= index }
     guard var reader = try self.formerNotes().map({ PayloadReader($0) }),
@@ -59,7 +62,10 @@ extension SQLiteStore {
     try self.remove(Self.notesSuffix)
   }
 
-  /// Removes a converted database whose batch has not ended, so that a replay finds the responses again.
+  /// Removes a converted database whose batch did not end, so that a replay recomputes the
+  /// responses.
+  ///
+  /// An empty notes file shows that the process ended during that batch.
   func discardUnfinishedConversion() throws {
     guard try self.formerNotes()?.isEmpty == true else { return }
     try self.removeDatabase()

@@ -9,12 +9,16 @@ extension SQLiteMachine: DatabaseMachine {
       ? StatementQuery.self : Command.self as? any RaftApplication.Type
   }
 
-  /// Where every replica runs the SQL, only its instructions are limited, so one statement could end all.
+  /// Waits until SQL runs only on the leader, before a client's command is accepted.
+  ///
+  /// While every replica runs the SQL, only its number of instructions is limited, so one statement
+  /// could crash all servers.
   package static func prepareForCommand(at server: AnyObject, within limit: Duration)
     async throws(ClusterError)
   {
     guard let server = server as? RaftServer<SQLMachine> else { return }
-    let (clock, deadline) = (server.node.clock, server.node.clock.deadline(in: limit))
+    let clock = server.node.clock
+    let deadline = server.node.clock.deadline(in: limit)
     while server.forwarding.runsCommandsOnEveryReplica {
       guard !deadline.isOver, !Task.isCancelled else {
         throw ClusterError(
@@ -22,7 +26,7 @@ extension SQLiteMachine: DatabaseMachine {
           "a client's SQL must run only on the leader, which begins once all members have responded "
             + "with release 0.4.0 or later: start or upgrade them")
       }
-      // The leader changes over with a write.
+      // An empty write prompts the leader to switch over.
       _ = try? await server.write(SQLCommand([]), within: deadline.remaining)
       if server.forwarding.runsCommandsOnEveryReplica { await clock.sleep(for: .milliseconds(250)) }
     }
@@ -60,9 +64,11 @@ extension SQLiteMachine: DatabaseMachine {
     }
   }
 
-  /// Runs queries in one transaction, each with its own limits of rows and memory.
+  /// Runs the queries of a batch in one transaction, each with its own limits on rows and memory.
   ///
-  /// An outcome that must pass the checks at the end of the transaction ends the batch: this returns it, or throws.
+  /// It stops early if a query has met a limit or a failure, or if the batch has already replied.
+  /// It then returns or throws that query's outcome, which is valid only if the checks at the end
+  /// of the transaction pass.
   private static func run(
     _ batch: QueryBatch, on database: SQLiteDatabase, _ limit: QueryLimit, _ meter: CallMeter?
   )
@@ -97,7 +103,7 @@ extension SQLiteMachine: DatabaseMachine {
 /// The time that a client's query may take.
 private struct QueryLimit {
   let time: Duration
-  /// Whether no attempt would get more time.
+  /// Whether this is the server's maximum, so that a retry would get no more time.
   private let isLongest: Bool
 
   init(_ wanted: Duration, at server: RaftServer<some StateMachine>) {
@@ -106,7 +112,10 @@ private struct QueryLimit {
     self.isLongest = wanted >= longest
   }
 
-  /// What the client gets for an error: an error of SQL is a response, unless another attempt may succeed.
+  /// Converts an error into the outcome for the client.
+  ///
+  /// A SQL error is a final response. Only a timeout that a longer limit could avoid is reported as
+  /// `unavailable`, so that the client retries.
   func outcome(after error: any Error) -> QueryBatch.Outcome {
     guard var failure = error as? SQLiteError else {
       return .failure(error as? ClusterError ?? ClusterError(.unavailable, "\(error)"))

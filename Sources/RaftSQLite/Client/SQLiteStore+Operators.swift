@@ -19,7 +19,7 @@ extension SQLiteStore: QueriedStore {
   {
     let steps: [String] = self.changes.migrations?.steps ?? []
     let limit: Duration = max(limit, .seconds(1))
-    // A host compares all its databases, and those that fit this build can stay asleep.
+    // A host compares all of its databases, so one that is already migrated is not woken.
     if await self.readers.awaitCommit(within: limit),
       self.changes.status.withLock({ $0.schema.obstacle == nil })
     {
@@ -28,6 +28,7 @@ extension SQLiteStore: QueriedStore {
     return try await self.readForOperator(within: limit) { try $0.compare(steps) }
   }
 
+  /// Runs an operator's query once all acknowledged writes are visible, even before migrations.
   private func readForOperator<Value: Sendable>(
     within limit: Duration, named name: CallName? = nil,
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
@@ -49,10 +50,14 @@ extension SQLiteStore: QueriedStore {
 }
 
 extension SQLiteDatabase {
+  /// Thrown to stop a statement when enough rows have been collected.
   private struct Enough: Error {}
 
+  /// Runs a single statement, and returns as many rows as fit both limits.
   fileprivate func rows(of sql: String, _ rowsMax: Int, _ bytesMax: Int) throws -> QueryRows {
-    var (result, room, ends) = (QueryRows(), bytesMax, [Int]())
+    var result = QueryRows()
+    var room = bytesMax
+    var ends: [Int] = []
     let notOne = SQLiteError(.invalid, "a query is one statement")
     do {
       let columns = try self.connection.run(SQL(text: sql), under: self.rules, keepsRows: true) {

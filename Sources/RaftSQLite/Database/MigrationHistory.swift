@@ -2,6 +2,10 @@
 import Raft
 
 /// The texts of the migrations that a database has run, in their order.
+///
+/// A step that was edited after it ran would give new databases another schema than old ones. So a
+/// build's steps are compared with this history. The comparison splits the SQL into tokens, which
+/// lets an author change comments and formatting.
 struct MigrationHistory {
   let steps: [String]
 
@@ -15,10 +19,10 @@ struct MigrationHistory {
     self.steps.count >= migrations.count && self.indices(differingFrom: migrations).isEmpty
   }
 
-  /// The indices at which another step has run than the one in the list.
+  /// The indices at which the applied step differs from the one in `migrations`.
   ///
-  /// - Parameter comparesComments: Whether a comment makes a difference. It must where every replica runs the
-  ///   command, since that has to have the same result in all releases.
+  /// `comparesComments` makes comments count as differences. That is necessary where every replica
+  /// runs the command, since the result must be the same as in older releases.
   func indices(differingFrom migrations: [String], comparesComments: Bool = false) -> [Int] {
     (0..<min(self.steps.count, migrations.count)).filter { index in
       let applied: String = self.steps[index]
@@ -29,7 +33,7 @@ struct MigrationHistory {
     }
   }
 
-  /// The migrations, with the recorded text in place of each one that counts as applied.
+  /// Returns the migrations, with the recorded text in place of each one that counts as applied.
   func respelling(_ migrations: [String]) -> [String] {
     let differing: [Int] = self.indices(differingFrom: migrations)
     return migrations.indices.map { index in
@@ -43,14 +47,14 @@ struct MigrationHistory {
       Self.tokens(of: second).lazy.map(Self.words))
   }
 
-  /// The text without its indentation and line ends.
+  /// Splits the text at white space and control characters.
   private static func words(of text: ArraySlice<UInt8>) -> [ArraySlice<UInt8>] {
     text.split { $0 <= UInt8(ascii: " ") }
   }
 
   // MARK: Tokens
 
-  /// The operators of several characters; one that begins with another comes first.
+  /// The operators of several characters; a longer one comes before any that is its prefix.
   private static let operators: [String] = [
     "->>", "->", "<=", ">=", "<>", "!=", "==", "||", "<<", ">>",
   ]
@@ -118,7 +122,9 @@ struct MigrationHistory {
     }
   }
 
-  /// Removes a comment or a quotation whose opening has so many bytes; without an end, the whole text.
+  /// Removes a comment or quotation from the front: `opening` bytes, and everything through `end`.
+  ///
+  /// If `end` is missing, it removes the whole text.
   private static func remove(from text: inout ArraySlice<UInt8>, opening: Int, through end: String)
   {
     text = text.dropFirst(opening)

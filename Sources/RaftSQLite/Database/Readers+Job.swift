@@ -3,31 +3,41 @@ import CSQLite
 import Synchronization
 
 extension Readers {
-  /// One query, and the rules of its statements.
+  /// One query, with the limits and permissions that apply to its statements.
   final class Job: LocalLimits, @unchecked Sendable {
+    /// The most bytes of rows that one query may collect.
     static let bytesMax = 64 << 20
-    /// Beyond the first 32 MiB of each, all queries of the process share 512 MiB of SQLite's memory.
-    private static let (ownBytes, sharedBytesMax) = (32 << 20, 512 << 20)
+    /// Each query may use 32 MiB of SQLite's memory before it draws on the shared amount.
+    private static let ownBytes = 32 << 20
+    /// Beyond their own memory, all queries of the process share 512 MiB.
+    private static let sharedBytesMax = 512 << 20
+    /// How much of the shared memory the queries of the process are using.
     private static let sharedBytes = Atomic(0)
 
-    /// Runs the query, and returns what gives its caller the result.
+    /// Runs the query, and returns a function that delivers its result to the caller.
     let run: @Sendable (Result<SQLiteDatabase, any Error>) -> () -> Void
     let seconds: Int
-    /// Its position in the order of arrival.
+    /// The job's position in the order of arrival.
     var number: UInt64 = 0
     let isPaced = Readers.isPaced.get()
+    /// Whether the caller has stopped waiting, after a timeout or a cancellation.
     let isAbandoned = Atomic(false)
+    /// Whether the writer has asked the query to end, so that it must start again.
     let isInterrupted = Atomic(false)
     @exclusivity(unchecked) private var byteCount = 0
-    /// Whether rows may have left the query, which must then not begin again.
+    /// Whether rows have been passed to the application, so that the query cannot be restarted.
     private(set) var hasDelivered = false
+    /// This query's part of `sharedBytes`.
     private var share = 0
-    /// What the query has run out of; SQLite may have ended its transaction then.
+    /// The error for a resource that the query has run out of.
+    ///
+    /// SQLite may have ended the transaction in that case.
     @exclusivity(unchecked) var shortage: SQLiteError?
 
     init(seconds: Int, _ run: @escaping @Sendable (Result<SQLiteDatabase, any Error>) -> () -> Void)
     {
-      (self.seconds, self.run) = (seconds, run)
+      self.seconds = seconds
+      self.run = run
     }
 
     /// Forgets what an earlier run, or an earlier query of a batch, has used.
@@ -65,7 +75,9 @@ extension Readers {
       }
     }
 
-    /// A query writes only temporary files.
+    /// Turns a lack of memory or disk space into an error of this query, and not of the server.
+    ///
+    /// A query writes only temporary files, so a failed write says nothing about the database.
     func judge(_ code: Int32) -> SQLiteError? {
       switch code {
       case SQLITE_NOMEM:
@@ -87,7 +99,7 @@ extension Readers {
       return self.verdict == nil
     }
 
-    /// Notes how much memory the query has; `false` if it has grown beyond what the others leave.
+    /// Records the query's memory use; `false` if it has grown beyond the shared limit.
     func reserve(_ byteCount: Int) -> Bool {
       let share = max(0, byteCount - Self.ownBytes)
       let growth = share - exchange(&self.share, with: share)
@@ -119,7 +131,10 @@ extension SQLiteDatabase {
     self.connection.resetMemory()
   }
 
-  /// Whether the last query has met no limit, interruption or failure of the disk; it may have caught the error.
+  /// Whether the transaction can serve another query.
+  ///
+  /// It cannot after a limit, an interruption or a disk failure, even if the query caught the
+  /// error.
   var admitsFurtherQueries: Bool {
     self.connection.failure == nil && !self.connection.isInDoubt && self.rules?.verdict == nil
       && self.connection.isInTransaction

@@ -6,11 +6,17 @@ import RaftConcurrency
 import RaftService
 import Synchronization
 
-/// Runs queries on read-only connections, beside the writing connection.
+/// Runs queries on read-only connections, concurrently with the writing connection.
 ///
-/// For each query that may run, a *turn* waits for a thread of the pool, which a host shares among its
-/// databases. Only a turn with a thread wakes a sleeping database, so waiting queries keep none open. If the slow
-/// queries of other databases hold all those threads, one turn gets a spare thread.
+/// Queries block their threads, and a host may have thousands of databases, so they wait in a
+/// queue. A *turn* is a job in a thread pool that takes queries from that queue and runs them. A
+/// host shares the pool among its databases. If the slow queries of other databases hold all of its
+/// threads, one turn gets a spare thread. Only a turn that has a thread wakes a sleeping database,
+/// so queued queries keep no files open.
+///
+/// Each query runs in a read transaction that began after the query arrived, and so sees every
+/// write that was committed before. The writer can pause or interrupt the queries when it needs the
+/// files for itself.
 final class Readers: Sendable {
   /// Whether a turn keeps its thread after a query.
   private enum Turn {
@@ -22,7 +28,7 @@ final class Readers: Sendable {
     "table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo",
     "foreign_key_list", "foreign_key_check", "integrity_check", "quick_check",
   ]
-  /// Whether the task pauses between its queries, so that pages are still worth collecting.
+  /// Whether the current task pauses between its queries, so that buffering pages still pays off.
   static let isPaced = TaskLocal(wrappedValue: false)
   private static let waitingMax = 10_000
 
@@ -30,26 +36,31 @@ final class Readers: Sendable {
   private let layer: ChecksumVFS
   private let extensions: SQLExtensions
   private let state = Monitor(State())
+  /// Counts the changes of the schema; a connection that was opened before the last one is
+  /// replaced.
   private let schemaChanges = Atomic(0)
-  /// Set while writers may have responses for changes that are not committed.
+  /// Set while a batch is applied but not committed, so that writers may be ahead of queries.
   private let openBatch = Guarded<(end: Promise<Void>, changesSchema: Bool)?>(nil)
-  /// The applied pages that the files may lack; `nil` while the database is closed, or in format 1.
+  /// The applied pages that are not in the files yet; `nil` while closed, or in format 1.
   let buffer = Guarded<PageBuffer?>(nil)
 
-  /// The meter of the replica, for its commands too; `nil` without a server.
+  /// The meter for the replica's queries and commands; `nil` without a server.
   let callMeter = Guarded<CallMeter?>(nil)
 
   /// Creates readers that are paused.
   init(of path: String, _ layer: ChecksumVFS, _ extensions: SQLExtensions) {
-    (self.path, self.layer, self.extensions) = (path, layer, extensions)
+    self.path = path
+    self.layer = layer
+    self.extensions = extensions
   }
 
   /// The number of queries that wait for a turn.
   var waitingCount: Int { self.state.withLock { $0.waiting.count } }
 
-  /// Runs the body in a read transaction; again, if the writer interrupts it before it delivers a row.
+  /// Runs the body in a read transaction.
   ///
-  /// - Parameter name: The name under which the body is measured; `nil` if it is not, or measures itself.
+  /// If the writer interrupts the body before it has delivered a row, it runs again. `name` is the
+  /// name under which it is timed; `nil` if it is not timed, or times itself.
   func query<Value: Sendable>(
     within limit: Duration, named name: CallName? = nil,
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
@@ -91,9 +102,12 @@ final class Readers: Sendable {
     throw error
   }
 
+  /// Submits turns to the thread pool for the waiting queries, as far as the limit allows.
   private func dispatch(_ state: inout State) {
-    let (account, countMax) = (state.host?.account, state.countMax)
-    // Only one turn looks for a query, and starts the next turn when it has one. Quick queries then wake few threads.
+    let account = state.host?.account
+    let countMax = state.countMax
+    // Only one turn at a time looks for a query, and it submits the next turn when it has found
+    // one. Quick queries therefore wake few threads.
     while !state.isPaused,
       state.turnCount < min(countMax, state.running.count + min(state.waiting.count, 1))
     {
@@ -111,13 +125,15 @@ final class Readers: Sendable {
     }
   }
 
+  /// Submits a turn to the host's spare threads, if queries wait and none is running.
   private func addSpareTurn(_ state: inout State) {
     guard state.running.isEmpty, !state.waiting.isEmpty, !state.isPaused, !state.hasSpareTurn,
       let account = state.host?.account, let threads = try? account.budget.spareQueryThreads()
     else { return }
     state.hasSpareTurn = true
     threads.submit {
-      // Until now it must not stand in for a turn that may get its thread sooner.
+      // The spare turn is counted only once it has a thread. Otherwise it would prevent a regular
+      // turn that might get its thread sooner.
       self.state.withLock { $0.turnCount += 1 }
       account.query { self.takeTurn(isSpare: true) }
       self.state.withLock { state in
@@ -134,7 +150,9 @@ final class Readers: Sendable {
     }
   }
 
-  /// Takes the next query, or ends the turn if none waits and may run.
+  /// Takes the next query and a reader for it, and first waits for a sleeping database to wake.
+  ///
+  /// It ends the turn and returns `nil` if no query waits, or none may start.
   private func nextQuery() -> (job: Job, reader: Reader)? {
     let next = self.state.wait { state -> (job: Job, reader: Reader)?? in
       while state.waiting.first?.isAbandoned.load(ordering: .relaxed) == true {
@@ -161,9 +179,10 @@ final class Readers: Sendable {
     return next ?? nil
   }
 
-  /// Runs a query, and in its transaction those that were already waiting when that began.
+  /// Runs a query, and then in the same transaction those that were waiting when it began.
   ///
-  /// - Returns: The last of the queries, with its response, which must wait until the transaction has ended.
+  /// - Returns: The last of these queries, and the function that delivers its result. Call that
+  ///   after the transaction has ended.
   private func runTransaction(from first: Job, on reader: Reader, isSpare: Bool)
     -> (job: Job, respond: () -> Void)
   {
@@ -176,7 +195,7 @@ final class Readers: Sendable {
       _ = job.reserve(0)
       do {
         try self.layer.index.check()
-        // The body may have caught it.
+        // The body may have caught the connection's error, which must still fail the query.
         if let failure = reader.connection?.failure { throw failure }
       } catch {
         database = .failure(error)
@@ -227,6 +246,8 @@ final class Readers: Sendable {
     return turn
   }
 
+  /// Begins a read transaction, on a new connection if the reader has none or the schema has
+  /// changed.
   private func begin(_ job: Job, on reader: Reader) throws(StorageError) -> Connection {
     try self.buffer.withLock { $0 }?.flush(isForQuery: !job.isPaced)
     let changes = self.schemaChanges.load(ordering: .acquiring)
@@ -245,7 +266,7 @@ final class Readers: Sendable {
     return connection
   }
 
-  /// Waits until queries see all writes that have their responses; `false` after the limit.
+  /// Waits until queries can see every acknowledged write; `false` if the limit passes first.
   func awaitCommit(within limit: Duration) async -> Bool {
     guard let batch = self.openBatch.withLock({ $0?.end }) else { return true }
     return await batch.value(within: limit, isForThread: true) != nil
@@ -253,12 +274,14 @@ final class Readers: Sendable {
 
   // MARK: For the writer
 
+  /// Records that a batch has changes that queries cannot see until ``noteCommit()``.
   func noteOpenBatch(changesSchema: Bool = false) {
     self.openBatch.withLock {
       $0 = ($0?.end ?? Promise(), changesSchema || $0?.changesSchema == true)
     }
   }
 
+  /// Records that the open batch is committed, and resumes those who wait for it.
   func noteCommit() {
     let end = self.openBatch.withLock { batch in
       if batch?.changesSchema == true { self.noteSchemaChange() }
@@ -267,14 +290,15 @@ final class Readers: Sendable {
     end?.fulfill(())
   }
 
-  /// Makes later queries load the schema and the statistics anew; call it after their commit.
+  /// Makes later queries reload the schema and the statistics; call it after committing a change.
   ///
   /// SQLite itself notices no new statistics, and a new schema only when a statement reads a table.
   func noteSchemaChange() { self.schemaChanges.add(1, ordering: .releasing) }
 
-  /// Starts no further query, and waits briefly for the running ones; `true` if they have ended.
+  /// Stops starting queries, and waits briefly for the running ones; `true` if they have ended.
   ///
-  /// - Parameter isUrgent: Whether to interrupt those that take another second, which then begin again.
+  /// - Parameter isUrgent: Whether to wait for a second and then interrupt the remaining queries,
+  ///   which start again later.
   func pause(isUrgent: Bool) -> Bool {
     self.state.withLock { $0.isPaused = true }
     if self.awaitIdle(atMost: isUrgent ? 1_000_000_000 : 20_000_000) { return true }
@@ -290,12 +314,17 @@ final class Readers: Sendable {
     }
   }
 
-  /// Uses the threads of a host; the function must lead to ``wakeUp()``, or to a failure.
+  /// Switches to the threads of a host.
+  ///
+  /// Each call of `requestWaking` must lead to ``wakeUp()`` or to a failure, since a turn waits for
+  /// it.
   func join(_ account: DatabaseAccount, requestWaking: @escaping @Sendable () -> Void) {
     self.state.withLock { $0.host = (account, requestWaking) }
   }
 
-  /// Closes the connections; `false`, without a change, if a query runs or is about to.
+  /// Closes the connections of a database that goes to sleep.
+  ///
+  /// - Returns: `false`, without a change, if a query is running or about to start.
   func fallAsleep() -> Bool {
     let isAsleep = self.state.withLock { state in
       state.isAsleep = state.running.isEmpty && !state.isWanted
@@ -305,6 +334,7 @@ final class Readers: Sendable {
     return isAsleep
   }
 
+  /// Lets the turns that wait for the sleeping database continue.
   func wakeUp() {
     self.state.withLock { $0.isAsleep = false }
     self.state.wake()
@@ -312,7 +342,10 @@ final class Readers: Sendable {
 
   /// Pauses, closes the connections, and ends the threads unless they are those of a host.
   func disconnect() {
-    self.state.withLock { ($0.isPaused, $0.threads) = (true, nil) }
+    self.state.withLock {
+      $0.isPaused = true
+      $0.threads = nil
+    }
     self.wakeUp()
     self.noteCommit()
     self.interrupt()
@@ -335,7 +368,7 @@ final class Readers: Sendable {
     self.state.wake()
   }
 
-  /// Ends the running queries, which then begin again.
+  /// Interrupts the running queries, which start again unless they have delivered rows.
   func interrupt() {
     self.state.withLock { state in
       for (job, _) in state.running { job.isInterrupted.store(true, ordering: .relaxed) }

@@ -8,9 +8,11 @@ import RaftPlatform
 /// `StorageError` if the disk fails. If a command catches the error of a statement, the changes of
 /// its other statements remain, unless a limit is exceeded or the conflict resolution is `ROLLBACK`.
 public struct SQLiteDatabase {
-  /// Any error, so an operation or query that runs SQL is declared with plain `throws`, not `throws(Failure)`.
+  /// An alias of `any Error`, whose name tells you to declare your function with plain `throws`.
   ///
-  /// The compiler shows this name where a function with a typed error calls the database.
+  /// An operation or query that runs SQL cannot use `throws(Failure)`, since any statement can
+  /// fail. The compiler shows this name in its error if a function with a typed error calls the
+  /// database.
   public typealias NeedsPlainThrows = any Error
 
   let connection: Connection
@@ -50,7 +52,8 @@ public struct SQLiteDatabase {
 
   /// Runs a statement to its end, and decodes its first row; `nil` if there is none.
   ///
-  /// The result is also `nil` for a lone `NULL` that is no `Row`, such as the `max` of no rows.
+  /// The result is also `nil` if the row is a single `NULL` that `Row` cannot represent, such as
+  /// the `max` of no rows.
   public func queryFirst<Row: Decodable>(_ sql: SQL, as type: Row.Type = Row.self)
     throws(NeedsPlainThrows) -> Row?
   {
@@ -75,7 +78,8 @@ public struct SQLiteDatabase {
     var table = RowTable(columns: [], values: [])
     _ = try self.connection.run(sql, under: self.rules) { names, values in
       self.rules?.willDeliverRow()
-      // The table remembers the columns of the properties, unless a decoded value still reads its row.
+      // The table is reused, since it remembers which column matches each property. A new one is
+      // needed if the columns have changed, or if a decoded value still refers to it.
       if !isKnownUniquelyReferenced(&table) || table.names != names {
         table = RowTable(columns: names, values: [])
       }

@@ -2,28 +2,34 @@
 import CSQLite
 import Raft
 
-/// Fails a migration that relies on the actions of foreign keys, which it has asked for with `PRAGMA foreign_keys = ON`.
+/// Fails a migration step that relies on foreign key actions, such as `ON DELETE CASCADE`.
 ///
-/// Migrations run without those actions, so that rebuilding a table deletes no rows. Obeying the pragma would
-/// give a step another result than it had in the databases that have run it, and rejecting it always would keep
-/// new databases from running that step.
+/// Migrations run without those actions, so that rebuilding a table deletes no rows. A step may
+/// still ask for them with `PRAGMA foreign_keys = ON`. Obeying the pragma would give the step
+/// another result than it had in the databases that have already run it. Always rejecting the
+/// pragma would keep new databases from running that step. So the step fails only if a skipped
+/// action matters.
 ///
-/// A child row that is left without a parent is found by ``Orphans``. This type finds the one that silently gets
-/// another parent: its parent row loses its key, another row takes that key, and the step never writes the child row.
-/// It follows the rows through SQLite's pre-update hook, and keeps only hashes of keys.
+/// A child row that is left without a parent is found by ``Orphans``. This type finds a child row
+/// that silently gets another parent: its parent row loses its key, another row takes that key, and
+/// the step never writes the child row. It follows the rows through SQLite's pre-update hook, and
+/// keeps only hashes of keys.
 final class SkippedActions {
   /// What the step has done to the rows of one foreign key.
   private final class Changes {
-    /// The keys whose parent row has been deleted or has got another key, and has not returned.
+    /// The key values whose parent row was deleted or given another key, and has not returned.
     var vacated: Set<Int> = []
-    /// For each parent row that has got another key, the one that it had first.
+    /// The original key of each parent row that was given another one, by its current key.
     var origins: [Int: Int] = [:]
-    /// The content of the deleted parent rows, by their keys.
+    /// A hash of the content of each deleted parent row, by its key.
     var deleted: [Int: Int] = [:]
-    /// Whether the step has deleted child rows or dropped a child table, so that inserted rows may replace those.
+    /// Whether the step has deleted child rows or dropped a child table.
+    ///
+    /// Inserted child rows may then be replacements, as when a table is rebuilt.
     var hasDeletedChildren: Bool = false
-    /// How many child rows have been inserted with each key; unless they may be replacements, only since a parent
-    /// row last lost it.
+    /// How many child rows were inserted with each key.
+    ///
+    /// Unless `hasDeletedChildren` is set, the count restarts whenever a parent row loses that key.
     var insertedCounts: [Int: Int] = [:]
     /// How many child rows have been updated to each key.
     var updatedCounts: [Int: Int] = [:]
@@ -31,13 +37,13 @@ final class SkippedActions {
 
   private typealias Watch = (key: WatchedKey, changes: Changes)
 
-  /// Whether the step's last `PRAGMA foreign_keys` has turned them on.
+  /// Whether the step's last `PRAGMA foreign_keys` has turned the actions on.
   var areRequested: Bool = true
 
   private unowned let connection: Connection
   private let hook: raft_sqlite_preupdate = raft_sqlite_find_preupdate()
   private var watches: [Watch] = []
-  /// The schema may have changed since the keys were read.
+  /// Whether the schema may have changed since the foreign keys were read.
   private var isOutdated: Bool = true
   /// The traits of the statement that runs, or has run last.
   private var statement = Connection.Traits()
@@ -58,12 +64,13 @@ final class SkippedActions {
   /// Prepares for a statement of the step.
   func willRun(_ traits: Connection.Traits) throws(StorageError) {
     if case .rollback = traits.control {
-      // The hook does not report which changes are undone.
+      // The hook does not report which changes a rollback undoes, so tracking starts afresh.
       self.watches = []
       self.isOutdated = true
     }
-    // Changes must be followed through each statement, but a series of definitions need not read the keys each time.
-    // A renaming is only recognized right after its statement.
+    // The keys are read before any statement that can change rows, but not between consecutive
+    // schema changes. They are also read right after an `ALTER TABLE`, since only then can a
+    // renaming be recognized.
     let followsAlteration: Bool = self.statement.altersTable && !self.watches.isEmpty
     if !traits.changesSchema || self.hasVacatedKeys || followsAlteration { try self.readKeys() }
     if traits.changesSchema { self.isOutdated = true }
@@ -95,7 +102,9 @@ final class SkippedActions {
 
   private var hasVacatedKeys: Bool { self.watches.contains { !$0.changes.vacated.isEmpty } }
 
-  /// Reads the keys if they are outdated; a key keeps its changes when it is renamed, but not when it is dropped.
+  /// Reads the foreign keys again if they are outdated.
+  ///
+  /// A key keeps its recorded changes when its table is renamed, but not when it is dropped.
   private func readKeys() throws(StorageError) {
     guard exchange(&self.isOutdated, with: false) else { return }
     var former: [Watch] = self.watches
@@ -139,7 +148,7 @@ final class SkippedActions {
     case SQLITE_DELETE:
       let old: Int = self.hash(before: key.parentColumns)
       let hasMoved: Bool = changes.origins.removeValue(forKey: old) != nil
-      // A `REPLACE` deletes too, but as an update that keeps the key.
+      // A `REPLACE` also deletes a row, but counts as an update that keeps the key.
       guard key.actsOnDelete, self.statement.deletedTables.contains(key.parent.lowercased()) else {
         return
       }
@@ -156,6 +165,7 @@ final class SkippedActions {
     }
   }
 
+  /// Records that a parent row has lost this key, if the step expects an action for that.
   private func vacate(_ value: Int, in changes: Changes) {
     guard self.areRequested else { return }
     changes.vacated.insert(value)
@@ -195,7 +205,9 @@ final class SkippedActions {
     return Self.hash(values[...])
   }
 
-  /// A whole number has one hash in all types, since the hook can see a value before its column converts it.
+  /// Hashes values so that a whole number has the same hash as an integer, a real or a text.
+  ///
+  /// The hook can see a value before its column's affinity has converted it.
   private static func hash(_ values: ArraySlice<SQLValue>) -> Int {
     var hasher = Hasher()
     for value in values {

@@ -1,14 +1,14 @@
 #if SQLite
 import Raft
 
-/// A foreign key that has an action, as ``SkippedActions`` needs it.
+/// A foreign key with an action such as `CASCADE`, whose rows ``SkippedActions`` follows.
 struct WatchedKey {
   /// A column that SQLite's pre-update hook can read.
   struct Column {
     let name: String
     let index: Int32
     let hasDefault: Bool
-    /// Its position in the primary key, from 1; otherwise 0.
+    /// The column's position in the primary key, from 1; 0 if it is not part of that.
     let keyPosition: UInt64
   }
 
@@ -20,12 +20,13 @@ struct WatchedKey {
   let parentColumns: [Column]
   /// The columns by which a parent row is recognized when it is deleted and inserted again.
   ///
-  /// Those with a default are left out: it may be the time, and the hook may not see it in older rows.
+  /// Columns with a default are left out. The default may be the current time, and the hook may not
+  /// see it in older rows.
   let contentColumns: [Column]
   let actsOnUpdate: Bool
   let actsOnDelete: Bool
 
-  /// Reads all such keys of the database.
+  /// Reads all foreign keys of the database that have an action.
   static func all(in connection: Connection) throws(StorageError) -> [WatchedKey] {
     let query: SQL = """
       SELECT name, rootpage FROM main.sqlite_master
@@ -84,7 +85,9 @@ struct WatchedKey {
       && self.childColumns.map(\.index) == other.childColumns.map(\.index)
   }
 
-  /// The columns before the first virtual one; versions of SQLite differ in how the hook numbers the others.
+  /// The columns of a table, up to its first virtual generated column.
+  ///
+  /// Versions of SQLite differ in how the hook numbers the columns after that one.
   private static func columns(of table: String, in connection: Connection) throws(StorageError)
     -> [Column]
   {

@@ -78,17 +78,22 @@ extension SQLiteStore: DeferredStore {
 
   // MARK: On the leader
 
+  /// Stops commands from entering the log, and returns the change that carries the converted state.
   func beginConversion() -> any StateChange {
     self.changes.status.withLock { $0.takesCommands = false }
     return WatchedChange(ConversionChange(self), self)
   }
 
-  /// Writes the former state into pending pages; a failure counts as a lack of space, which stops no node.
+  /// Writes the former state into pending pages, and begins a copy of them as the base.
+  ///
+  /// A failed conversion is thrown as a lack of space, since that error does not stop the node.
   fileprivate func convert() throws(StorageError) -> BaseCopy {
-    let (applied, page) = (AppliedPages(store: self), Page())
+    let applied = AppliedPages(store: self)
+    let page = Page()
     try applied.read(1, into: page)
     let statePage = try self.use { try $0.connection.statePage() }
-    // Replicas ignore a copy whose seal a command has followed.
+    // The empty database is sent instead if there is no former machine, or if a command has
+    // followed the seal. In the second case the replicas ignore the copy.
     guard let conversion, conversion.version > 1, let seal = conversion.copy?.seal else {
       return try self.makeBase(of: applied) { statePage }
     }
@@ -107,7 +112,7 @@ extension SQLiteStore: DeferredStore {
 
   // MARK: On every replica
 
-  /// Applies a part of the converted database, whose last one ends the conversion.
+  /// Applies one part of the converted database; the last part completes the conversion.
   func apply(_ part: ChangePart, to conversion: Conversion, in context: ApplyContext) throws {
     if part.flags.contains(.seal), part.number > 0 { return try self.dropConvertedCopy() }
     try self.guarded {
@@ -121,13 +126,14 @@ extension SQLiteStore: DeferredStore {
       try self.files.replaceFile(at: self.path + Self.notesSuffix, with: [])
       try self.files.rename(self.path + BaseImage.suffix, to: self.path + Self.nextSuffix)
       try self.installNext()
-      (self.conversion, self.changes.formerNotes) = (nil, conversion.notes.flatMap(\.bytes))
+      self.conversion = nil
+      self.changes.formerNotes = conversion.notes.flatMap(\.bytes)
       try self.connect()
       self.logger.log(.notice, "the state is in SQLite now", [:])
     }
   }
 
-  /// Drops a database that is arriving, since the former state changes, or no leader can complete it.
+  /// Drops a partly received database, because the former state has changed or its leader is gone.
   func dropConvertedCopy() throws(StorageError) {
     guard self.conversion?.copy.take() != nil else { return }
     try self.guarded { try self.remove(BaseImage.suffix) }

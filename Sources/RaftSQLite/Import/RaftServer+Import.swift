@@ -57,7 +57,8 @@ extension RaftServer {
     guard !Preparation.isRepeated.get() else { return false }
     let store = try await self.read(named: nil, .linearizable, within: .seconds(60)) { $0.store }
     if !replacing, try await store.inspect({ try $0.connection.hasTables() }) { return false }
-    let (thread, time) = (try BackgroundThread(named: "raft-import"), TestThread.time)
+    let thread = try BackgroundThread(named: "raft-import")
+    let time = TestThread.time
     let copy: DatabaseImport
     do {
       // A real timer may resume the task on that thread, which then holds no virtual time by itself.

@@ -3,18 +3,24 @@ package import Raft
 import RaftCluster
 import RaftService
 
-/// Lets a server see the type of an application's property `migrations`; a ``SQLiteApplication`` conforms by itself.
+/// Lets a server detect a `migrations` property that was declared with the wrong type.
 ///
-/// A property of another type than ``SQLiteMigrations`` fulfils no requirement of the application, and Swift cannot list
-/// static properties. But the compiler infers an associated type from it. It must not become the witness, since a private
-/// one would then be an error, and `@_implements` prevents that. So the property is never read, and its type is all
-/// that the library learns.
+/// Every ``SQLiteApplication`` conforms automatically. If its `migrations` is not a
+/// ``SQLiteMigrations``, the property fulfils no requirement, and the application silently gets the
+/// empty default. Swift cannot list static properties, but the compiler infers this protocol's
+/// associated type from the property, and the server warns about that type.
+///
+/// The property must not become the witness of the requirement here, since a private one would then
+/// be an error. `@_implements` prevents that. So the property is never read, and the library learns
+/// only its type.
 @_documentation(visibility: internal)
 public protocol MigrationsDeclaration {
   /// The type of the property.
   associatedtype DeclaredMigrations = SQLiteMigrations
 
-  /// It is hidden, so that the name keeps its meaning in the application's code.
+  /// A hidden requirement, from which the compiler infers the associated type.
+  ///
+  /// Hiding it lets the name `migrations` keep its meaning in the application's code.
   @_spi(Inference) @_disfavoredOverload
   static var migrations: DeclaredMigrations { get }
 }
@@ -41,7 +47,9 @@ extension ConvertingMachine: CheckedMachine {
 }
 
 extension AnyOperation: CheckedMachine where Application: SQLiteApplication {
-  /// It is only a warning, since a program may run such steps by itself.
+  /// Warns if the application's `migrations` has the wrong type, and is therefore ignored.
+  ///
+  /// It is not an error, since a program may run those steps itself.
   package static func reportIneffectiveDeclarations(to logger: NodeLogger) {
     let migrations: SQLiteMigrations = Application.migrations
     guard Application.DeclaredMigrations.self != SQLiteMigrations.self, migrations.steps.isEmpty

@@ -6,6 +6,11 @@ import RaftConcurrency
 public import RaftService
 
 /// A command of a ``SQLiteMachine``: one transaction.
+///
+/// Most applications declare a ``SQLiteApplication`` instead, with one ``SQLiteOperation`` for each
+/// kind of write. Implement this protocol if you want a single type for all commands, such as an
+/// enumeration, or if you convert an existing state machine to SQLite and must keep its commands.
+/// See `docs/advanced/sqlite.md`.
 public protocol SQLiteCommand: Codable, Sendable {
   /// What the command returns.
   associatedtype Output: Codable & Sendable
@@ -107,6 +112,11 @@ public enum SQLiteResponse<Output: Codable & Sendable>: Codable, Sendable {
 extension SQLiteResponse: Equatable where Output: Equatable {}
 
 /// A state machine whose state is a SQLite database in the server's directory.
+///
+/// You seldom name this type: a ``SQLiteApplication`` has it as its `Machine`, and ``SQLMachine``
+/// is the one for plain SQL. Under a `RaftServer` or `RaftHost`, only the leader runs a command,
+/// and the Raft log carries the pages that it has changed, so the SQL need not be deterministic. On
+/// a bare node, or inside a wrapper such as `SessionMachine`, every replica runs each command.
 public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   /// The database, for queries.
   public let store: SQLiteStore
@@ -137,7 +147,7 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
 
   /// The database.
   public var durableStore: (any DurableStore)? { self.store }
-  /// A checksum of the pages; while every replica runs the commands, of the rows that they have changed.
+  /// A checksum of the database's pages, or of the changed rows while every replica runs the SQL.
   public var digest: UInt64? { self.store.conversion == nil ? self.store.digest : nil }
   /// The version of the commands.
   public static var version: Int { Command.version }
@@ -150,7 +160,8 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
 
   /// Writes this server's version of SQLite, and the command.
   public static func encode(_ command: Command, into writer: inout PayloadWriter) {
-    // A retry at another server must be recognized as the same command.
+    // The canonical encoding has 0 as the version, so that a retry at a server with another SQLite
+    // is recognized as the same command.
     if Command.conversionVersion == nil {
       writer.write(writer.isCanonical ? 0 : SQLiteVersions.own)
     }
@@ -241,7 +252,8 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
 
 extension SQLiteMachine: ChangeMachine {
   package var changes: (any ChangeStore)? {
-    // Without changes no conversion can arrive, and each replica runs the commands.
+    // A conversion arrives as a change, so the store waits for one only if changes are used.
+    // Otherwise each replica runs the commands.
     if Command.conversionVersion != nil, self.store.conversion == nil {
       self.store.conversion = Conversion()
     }
@@ -284,7 +296,10 @@ extension SQLiteMachine: ResponseCoding {
     }
   }
 
-  /// Keys from before a conversion have the bare output; a byte follows a response of the database.
+  /// Codes responses so that those stored before a conversion can still be read.
+  ///
+  /// Those contain only the output. A response from the database is told apart by a byte that
+  /// follows it.
   private static var conversionCoder: ResponseCoder<Response> {
     ResponseCoder { response, writer in
       guard case .success(let output) = response else { return false }
@@ -310,7 +325,7 @@ private enum SQLiteVersions {
     self.others.withLock { if $0.count < 64, !$0.contains(version) { $0.append(version) } }
   }
 
-  /// Logs the versions after those that were reported, and counts them.
+  /// Logs each foreign version that has not been reported yet, and advances `reported`.
   static func report(after reported: inout Int, to logger: NodeLogger) {
     func text(_ number: UInt32) -> String {
       "\(number / 1_000_000).\(number / 1000 % 1000).\(number % 1000)"

@@ -19,9 +19,12 @@ public struct SQLiteMigrations: ExpressibleByArrayLiteral, Sendable {
   let steps: [String]
   let workLimit: Int
 
-  /// Creates the list; the default limit grows with the database, and suffices to index or rebuild its tables.
+  /// Creates the list of steps.
+  ///
+  /// The default work limit grows with the database, and suffices to index or rebuild its tables.
   public init(_ steps: [String], workLimit: Int = 100_000_000) {
-    (self.steps, self.workLimit) = (steps, workLimit)
+    self.steps = steps
+    self.workLimit = workLimit
   }
 
   /// Creates the list with the default limit.
@@ -29,7 +32,7 @@ public struct SQLiteMigrations: ExpressibleByArrayLiteral, Sendable {
 }
 
 extension RaftServer {
-  /// Runs this build's migrations again after they have failed, and before them the SQL that corrects the rows.
+  /// Retries this build's failed migrations, optionally after SQL that corrects the rows.
   ///
   /// The SQL takes effect only if the migrations then succeed. `raftctl migrate` does the same.
   ///
@@ -82,7 +85,7 @@ struct Migration<State: SQLiteApplication>: SQLiteOperation, LibraryCall {
 }
 
 extension SQLiteDatabase {
-  /// Runs a build's declared migrations, for which an operator can repair the history.
+  /// Runs a build's declared migrations; if one differs, the error says how to repair the history.
   fileprivate func migrate(declared steps: [String]) throws {
     if let index = try MigrationHistory(of: self.connection).indices(differingFrom: steps).first {
       throw SQLiteError.differentMigration(
@@ -92,9 +95,10 @@ extension SQLiteDatabase {
     try self.migrate(steps)
   }
 
-  /// Replaces the texts in the history that differ from these steps, if the comparison still has this digest.
+  /// Replaces the texts in the history that differ from these steps.
   ///
-  /// - Parameter correction: SQL that stands in for the new texts, and therefore runs as a migration does.
+  /// It fails unless comparing them still gives `digest`. `correction` is SQL that stands in for
+  /// the new texts, and therefore runs under the rules of a migration.
   fileprivate func accept(_ steps: [String], comparedAs digest: String, after correction: String?)
     throws
   {
@@ -118,7 +122,7 @@ extension SQLiteDatabase {
     try rules.migrating { try self.execute(SQL(text: correction)) }
   }
 
-  /// How the applied migrations differ from these; throws if a repair would run a step for the second time.
+  /// Compares the applied migrations with these; throws if a repair would run a step a second time.
   func compare(_ steps: [String]) throws -> MigrationComparison {
     let history = try MigrationHistory(of: self.connection)
     let differing: [Int] = history.indices(differingFrom: steps)
@@ -143,7 +147,10 @@ protocol ApplicationCommand {
   var isCorrection: Bool { get }
 
   init(_ migrations: SQLiteMigrations, after correction: String?, accepting digest: String?)
-  /// Reads what no `Decodable` initializer accepts, since an application may pass it the input of its users.
+  /// Decodes a migration command.
+  ///
+  /// No `Decodable` initializer accepts one, since an application may pass its users' input to
+  /// those.
   init(migration payload: inout PayloadReader) throws
 }
 
@@ -169,7 +176,9 @@ extension AnyOperation: ApplicationCommand where Application: SQLiteApplication 
 }
 
 extension Connection {
-  /// Whether the database has these steps; only a repair of its history can take them away.
+  /// Whether the database has run these steps.
+  ///
+  /// A positive result is cached, since only a repair of the history can change it.
   func has(_ migrations: SQLiteMigrations) throws(StorageError) -> Bool {
     if !self.isMigrated {
       self.isMigrated = try MigrationHistory(of: self).includes(migrations.steps)
@@ -182,14 +191,17 @@ extension ClusterError {
   static let notMigrated = ClusterError(.unavailable, "the database has not been migrated yet")
 }
 
-// No command, timer or query of a build meets a database without its migrations. Each connection checks that
-// for itself, so the status only tells the `Migrator` when to act.
+// No command, timer or query of a build may see a database that lacks the build's migrations. Each
+// connection checks that itself, so the status only tells the `Migrator` when to act.
 extension SQLiteStore {
   /// Sets this build's migrations, before the node is created.
   package func declare(_ migrations: SQLiteMigrations) {
     guard !migrations.steps.isEmpty else { return }
     self.changes.migrations = migrations
-    self.changes.status.withLock { ($0.hasMigrations, $0.schema) = (true, .unused) }
+    self.changes.status.withLock {
+      $0.hasMigrations = true
+      $0.schema = .unused
+    }
   }
 
   /// Runs the pending migrations before a command; returns the error if the command must not run.
@@ -217,7 +229,10 @@ extension SQLiteStore {
     return SQLiteError(limit: schema.obstacle ?? "", cause: .migration)
   }
 
-  /// Withdraws and returns a failure during a correction, which a search for a better leader would cancel.
+  /// Clears a failed migration from the status while a correction runs, and returns that failure.
+  ///
+  /// With the failure in the status, the server would hand over its leadership, which cancels the
+  /// correction.
   func suspendFailure<Command>(for command: Command) -> ChangeStatus.Schema? {
     guard self.changes.migrations != nil,
       case let schema = self.changes.status.withLock({ $0.schema }),
@@ -240,13 +255,14 @@ extension SQLiteStore {
     return try connection.hasTables() ? .outdated : .unused
   }
 
+  /// Updates the status of the schema, but never from `current`, nor from `failed` to `outdated`.
   func note(_ schema: ChangeStatus.Schema) {
     self.updateStatus {
       if $0.schema == .unused || $0.schema != .current && schema != .outdated { $0.schema = schema }
     }
   }
 
-  /// Changes the status, and tells the log and the observers.
+  /// Changes the status, logs a new obstacle or failure, and notifies the observers of a change.
   func updateStatus(_ change: (inout ChangeStatus) -> Void) {
     let (old, new) = self.changes.status.withLock { status in
       let old = status

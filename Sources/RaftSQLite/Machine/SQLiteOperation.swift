@@ -92,7 +92,8 @@ private final class OperationRunner {
   let apply: Apply
 
   init(workLimit: @escaping (any WriteOperation) -> Int, apply: @escaping Apply) {
-    (self.workLimit, self.apply) = (workLimit, apply)
+    self.workLimit = workLimit
+    self.apply = apply
   }
 
   /// `nil` unless the type is a ``SQLiteOperation``.

@@ -16,7 +16,9 @@ extension SQLiteStore: FileBackedStore {
 
   func closeFile() { self.layer.repair.files.descriptor.withLock { $0.take()?.close() } }
 
-  /// A file of the open database that was removed or replaced; a sleeping one is checked when it wakes.
+  /// The path of a file of the open database that was removed or replaced; `nil` if there is none.
+  ///
+  /// A sleeping database is checked when it wakes.
   var lostPath: String? {
     self.layer.repair.files.descriptor.withLock { file in
       guard let file else { return nil }
@@ -26,16 +28,17 @@ extension SQLiteStore: FileBackedStore {
     }
   }
 
-  /// The inode of the write-ahead log, which a new reader would create again.
+  /// The inode number of the write-ahead log; 0 if the file is missing, and `nil` after an error.
   ///
-  /// It is 0 if there is none, and `nil` after an error.
+  /// The name alone would not show a removal, since a new reader creates the file again.
   private var numberOfLogFile: UInt64? {
     var status = stat()
     return stat(self.path + "-wal", &status) == 0
       ? UInt64(status.st_ino) : errno == ENOENT ? 0 : nil
   }
 
-  /// Notes whether a connection has the write-ahead log open; no search for it runs meanwhile.
+  /// Records whether a connection has the write-ahead log open, under the lock that `lostPath`
+  /// takes.
   func setNeedsLog(_ needsLog: Bool) {
     self.layer.repair.files.descriptor.withLock { _ in
       self.logNumber = needsLog ? self.numberOfLogFile : nil
@@ -44,7 +47,7 @@ extension SQLiteStore: FileBackedStore {
 
   package func missingFile() async -> String? {
     if let account, self.file == nil, self.files.lacks(self.path) {
-      // Waking fails, and the host then refills the replica.
+      // Waking the database fails without its file, which makes the host refill the replica.
       account.withMachine(needsSlot: true) { [weak self] in try? self?.wakeUp() }
     }
     return self.lostPath

@@ -5,7 +5,10 @@ import RaftConcurrency
 extension SQLiteStore: LoggingStore {
   var logger: NodeLogger { self.currentLogger.withLock { $0 } }
 
-  /// Replaces the default logger; one that the application has chosen only gets the fields, such as `group`.
+  /// Replaces the default logger by the node's.
+  ///
+  /// A logger that the application has chosen is kept, and only gains the node's fields, such as
+  /// `group`.
   package func adopt(_ logger: NodeLogger) {
     self.currentLogger.withLock { current in
       if current.isProvisional {

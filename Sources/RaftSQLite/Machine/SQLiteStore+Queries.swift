@@ -40,7 +40,7 @@ extension SQLiteStore {
     }
   }
 
-  /// The same for the library and its operators, whether the database is migrated or not.
+  /// Runs a query for the library or an operator, even if the database is not migrated yet.
   func inspect<Value: Sendable>(
     within limit: Duration = .seconds(10), named name: CallName? = nil,
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
@@ -52,7 +52,7 @@ extension SQLiteStore {
       return try await self.readers.query(within: limit, named: name, body)
     } catch let error as StorageError {
       if error.kind == .corrupted || (try? self.layer.index.check()) == nil { self.fail(error) }
-      // A query can miss the file before the server does.
+      // A query may be the first to notice that a file was removed.
       let lost = error.kind == .io ? self.lostPath.map(StorageError.lostFile) : nil
       guard lost != nil || error.kind == .full else { throw error }
       throw ClusterError(.unavailable, (lost ?? error).message)

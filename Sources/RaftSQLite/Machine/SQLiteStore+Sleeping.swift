@@ -9,32 +9,38 @@ import RaftFiles
 // files that `open` accepts. Pending changes and frozen states outlast the sleep, and small changes
 // need not end it.
 extension SQLiteStore: SleepingStore {
-  /// What is known of a sleeping database.
+  /// What the store remembers about a sleeping database, so that many calls need not wake it.
   struct Summary {
     let position: LogID?
     let digest: UInt64
     let takesChanges: Bool
     let byteCount: UInt64
-    /// `false` if a reader in another process has kept pages in the write-ahead log.
+    /// Whether all pages are synced in the file; a reader in another process can prevent that.
     let isSynced: Bool
     let hasParts: Bool
     let erasesDeletedRows: Bool
-    /// `nil` unless commands can run and changes be applied in the sleep.
+    /// The pages changed during the sleep; `nil` if commands and changes must wake the database.
     let pages: SleepingPages?
-    /// The end of later batches, which have changed no page of the file.
+    /// The position and notes of the batches that ended during the sleep, to be committed on
+    /// waking.
     var postponed: (position: LogID, notes: [UInt8])?
   }
 
-  /// A copy of the base up to this size is built again after a sleep, to save its descriptor.
+  /// The largest unfinished copy of a base that is closed for a sleep, and rebuilt afterwards.
+  ///
+  /// That saves its file descriptor.
   private static let droppedImageMax = 4 << 20
 
-  /// A running command keeps the slot, and its thread may change the evaluator.
+  /// Whether the database needs a slot in the host's budget.
+  ///
+  /// A running command counts, and is checked before the evaluator, which its thread may change.
   package var isAwake: Bool {
     self.writer != nil || self.changes.loan != nil || self.changes.evaluator?.isConnected == true
   }
 
   package var isSeldomNeeded: Bool { self.writer != nil && self.wakeCount < 3 }
 
+  /// Whether changes were applied in memory during the sleep, and are not in the file yet.
   var hasDeferredPages: Bool { self.asleep?.pages?.changed.isEmpty == false }
 
   /// The position of the last batch.
@@ -56,7 +62,7 @@ extension SQLiteStore: SleepingStore {
     self.writer?.log.suspendedCount ?? 0 > WriteAheadLog.unsyncedFramesMax
   }
 
-  /// Whether the database is in format 2; `nil` while it is closed.
+  /// Whether the database is in format 2, and so applies page changes; `nil` while it is closed.
   var takesChanges: Bool? { self.writer.map { $0.pages != nil } ?? self.asleep?.takesChanges }
 
   package func join(_ account: DatabaseAccount) {
@@ -67,10 +73,11 @@ extension SQLiteStore: SleepingStore {
     }
   }
 
+  /// Checkpoints and closes the database, unless a command, batch or query is in progress.
   package func fallAsleep() {
     guard !self.hasLongCommand else { return }
     if self.changes.evaluator?.disconnect() != true { self.changes.evaluator = nil }
-    // Closing a file without a name would destroy it.
+    // A database whose file was removed stays open, since closing it would destroy its content.
     guard self.writer?.isInTransaction == false, self.lostPath == nil, self.readers.fallAsleep()
     else { return }
     let summary = try? self.use { writer in
@@ -87,7 +94,9 @@ extension SQLiteStore: SleepingStore {
     // After an error the node stops, and closes the database.
     guard let summary else { return }
     if self.changes.image?.offset ?? 0 <= Self.droppedImageMax { self.changes.image = nil }
-    (self.asleep, self.writer, self.changes.parts) = (summary, nil, nil)
+    self.asleep = summary
+    self.writer = nil
+    self.changes.parts = nil
     self.layer.forgetLog()
     self.closeFileIfUnused()
   }
@@ -119,11 +128,12 @@ extension SQLiteStore: SleepingStore {
     self.wakeCount += 1
     defer { self.releaseDeferredPages() }
     try self.guarded {
-      // SQLite would create a new one.
+      // Without this check, SQLite would create an empty database.
       guard try self.files.status(of: self.path) != nil else {
         throw StorageError.corruption(self.path, "it was removed while it was closed")
       }
-      // From here on, no repair may open and close a descriptor of its own.
+      // From here on, repairs use this descriptor. Closing one of their own would release the
+      // connection's locks.
       try self.openFile()
       let writer = try self.openFiles()
       guard writer.position == summary.position, writer.digest == summary.digest else {

@@ -48,10 +48,12 @@ extension SQLiteStore {
     let rest = try await self.copy(number(head[28..<32]) * Page.size, from: reader, to: "-new")
     if let first = rest.isEmpty ? try await reader.next() : rest {
       let file = try onDisk { try self.files.open(self.path + PartsFile.suffix, .createNew) }
-      var (piece, offset) = (Optional(first), 0)
+      var piece = Optional(first)
+      var offset = 0
       while let bytes = piece {
         try onDisk { try file.write(bytes, at: offset) }
-        (piece, offset) = (try await reader.next(), offset + bytes.count)
+        piece = try await reader.next()
+        offset += bytes.count
       }
       try onDisk { try file.sync() }
     }
@@ -67,7 +69,8 @@ extension SQLiteStore {
   {
     let file = try onDisk { try self.files.open(self.path + suffix, .createNew) }
     let name = "the snapshot of \(self.path)"
-    var (offset, pending) = (0, [UInt8]())
+    var offset = 0
+    var pending: [UInt8] = []
     while offset < size {
       try Task.checkCancellation()
       guard let piece = try await reader.next() else {
@@ -80,10 +83,11 @@ extension SQLiteStore {
       try ChecksumVFS.verify(pending, at: offset, of: name)
       try onDisk {
         try self.layer.space.retrying { try file.write(pending, at: offset) }
-        // A sync of the log may have to wait for what is written here.
+        // Syncs every 16 MiB, since a sync of the Raft log may have to wait for these writes.
         if (offset + count) >> 24 != offset >> 24 { try file.sync() }
       }
-      (offset, pending) = (offset + count, rest)
+      offset += count
+      pending = rest
     }
     try onDisk { try file.sync() }
     file.close()

@@ -31,15 +31,16 @@ extension SQLiteStore: DiskUser {
     return page[header: .freePageCount] * Page.size
   }
 
-  /// Lets a test's function give the free bytes, and fails writes while there are none.
+  /// For tests: takes the free space from this function, and fails writes while it is 0.
   package func simulateDisk(available: @escaping @Sendable () -> Int?) {
     self.layer.space.available.replace(with: available)
     self.layer.space.isSimulated.store(true, ordering: .relaxed)
   }
 
-  /// Creates the file of the log's index, which SQLite maps, so that writes to it need no space.
+  /// Prepares the write-ahead log's index file, so that SQLite's mapped writes to it need no space.
   ///
-  /// Only a start opens an existing one, since closing the descriptor releases the locks of all connections.
+  /// An existing file is opened only at the start, since closing the descriptor releases the locks
+  /// of all connections.
   func prepareLogIndex(isAtStart: Bool = false) {
     let flags = O_RDWR | O_CLOEXEC | (isAtStart ? 0 : O_CREAT | O_EXCL)
     let descriptor = RaftPlatform.open(self.path + "-shm", flags, 0o640)

@@ -8,6 +8,11 @@ import RaftService
 /// The database of a ``SQLiteMachine``: the file `state.sqlite` in the server's directory.
 ///
 /// Applications call only ``query(within:_:)``; the node opens, changes and closes the database.
+///
+/// The file records the position of the last batch that it contains. Batches are committed
+/// atomically but without a sync, because the Raft log keeps their entries until the database is
+/// synced. After a crash, the node applies the entries after that position again. A failure of the
+/// disk ends all use of the database, and stops the node.
 public final class SQLiteStore: DurableStore, @unchecked Sendable {
   private struct Health {
     var failure: StorageError?
@@ -28,17 +33,22 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   let changes = ChangeState()
   let longWork = LongWork()
   private let health = Guarded(Health())
-  /// Only whoever has the node's machine uses these two; both are `nil` while the database is closed.
+  /// The writing connection; `nil` while the database is closed or asleep.
+  ///
+  /// Only whoever has the node's machine may use it, or `asleep`.
   var writer: Writer? { willSet { self.setNeedsLog(newValue != nil) } }
+  /// What is known about the database while it sleeps; otherwise `nil`.
   var asleep: Summary?
-  /// How often it has woken since it was started or replaced.
+  /// How often the database has woken since it was opened or replaced.
   var wakeCount = 0
-  /// The inode of the writer's log; under the lock of the file's descriptor.
+  /// The inode number of the writer's write-ahead log; the lock of the file's descriptor guards it.
   var logNumber: UInt64?
-  /// `nil` unless the database is on a host; set before it is opened.
+  /// The database's part in its host's budget, or `nil` without a host; set before it is opened.
   var account: DatabaseAccount?
 
-  /// Checks the rows of a database in format 1 whose pages nothing else confirms; set before it is opened.
+  /// Checks the rows of a database in format 1 that has no trusted hashes of its pages.
+  ///
+  /// It is set before the database is opened.
   package var isConsistent: ((SQLiteDatabase) throws -> Bool)?
 
   package convenience init(in directory: String) {
@@ -60,9 +70,10 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   // MARK: Opening and closing
 
-  /// Opens the database, and returns its position; one without a position is emptied.
+  /// Opens the database, and returns its position; a database without a position is emptied.
   ///
-  /// So is a corrupt one if the node repairs itself, which then refills it from its log or from a peer.
+  /// If the node repairs itself, a corrupt database is moved aside and replaced by an empty one.
+  /// The node then refills it from its log or from a peer.
   package func open() throws(StorageError) -> LogID? {
     do { return try self.openAsItIs() } catch {
       guard error.isOfDatabase, self.layer.repair.peers.withLock({ $0 != nil }) else { throw error }
@@ -70,7 +81,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       self.logger.log(.error, "corrupt database moved aside", ["to": evidence, "reason": error])
       self.disconnect()
       try onDisk {
-        // The marker goes last, since the database must not be used without its log.
+        // The marker is removed last, so that after a crash the database is not used without its
+        // write-ahead log.
         try self.files.replaceFile(at: self.path + "-corrupt", with: Array(error.message.utf8))
         try? self.files.remove(evidence + "-wal")
         for suffix in ["-wal", ""] where !self.files.lacks(self.path + suffix) {
@@ -84,8 +96,10 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     }
   }
 
+  /// Where a corrupt database is moved.
   var evidencePath: String { FilePath.joining(FilePath.parent(of: self.path), "corrupt.sqlite") }
 
+  /// Opens the database, after finishing or removing whatever a crash has left half done.
   private func openAsItIs() throws(StorageError) -> LogID? {
     try SQLiteLibrary.check()
     try onDisk {
@@ -122,6 +136,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     try self.connect()
   }
 
+  /// Opens the files, checks the schema, and admits queries.
   func connect(isReplacement: Bool = false) throws(StorageError) {
     try self.guarded {
       let writer = try self.openFiles()
@@ -132,22 +147,25 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       self.changes.status.withLock { $0.isNew = isNew }
       try self.checkSchema(isReplacement: isReplacement)
       self.readers.reject(with: nil)
-      // The log of an earlier process may not be synced.
+      // An earlier process may have left a write-ahead log that is not synced.
       _ = try writer.checkpoint(isUrgent: false)
     }
   }
 
+  /// Opens the writing connection, and checks the pages; for a start, a replacement or a wake-up.
   func openFiles() throws -> Writer {
     let writer: Writer
     self.prepareLogIndex()
     do { writer = try Writer(self.path, self.layer, self.readers) } catch {
-      // SQLITE_IOERR_SHMSIZE: the index is built anew anyway, and a new file has other blocks.
+      // On SQLITE_IOERR_SHMSIZE, retries with a new index file, which gets other blocks of the
+      // disk. SQLite rebuilds the index anyway.
       guard error.message.hasSuffix("error \(SQLITE_IOERR | 19 << 8))") else { throw error }
       try self.remove("-shm")
       self.prepareLogIndex()
       writer = try Writer(self.path, self.layer, self.readers)
     }
-    (self.writer, self.asleep) = (writer, nil)
+    self.writer = writer
+    self.asleep = nil
     writer.pages?.buffer.onFailure = { [weak self] in self?.fail($0) }
     writer.pages?.buffer.budget = self.account?.budget
     self.readers.buffer.withLock { $0 = writer.pages?.buffer }
@@ -179,13 +197,19 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     self.layer.repair.close()
     self.longWork.end()
     self.releaseDeferredPages()
-    (self.writer, self.changes.parts, self.changes.image, self.asleep) = (nil, nil, nil, nil)
+    self.writer = nil
+    self.changes.parts = nil
+    self.changes.image = nil
+    self.asleep = nil
     self.discardPending()
-    // Closing any descriptor of the file releases the locks of all connections.
+    // The descriptor is closed last, since closing it releases the locks of all connections.
     self.closeFile()
   }
 
-  /// Removes the database before its log, which must never meet another file.
+  /// Closes the database, and removes its files.
+  ///
+  /// The database goes first, durably, so that a crash cannot leave it without its write-ahead log.
+  /// That log is removed before this returns, since it must never be applied to another database.
   func removeDatabase() throws(StorageError) {
     self.disconnect()
     try onDisk {
@@ -209,13 +233,13 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     self.changes.loan?.cancel()
     self.readers.reject(with: .storeClosed)
     self.readers.disconnect()
-    // A worker that was given up may no longer own the directory.
+    // A cancelled worker does not wake the database, since it may no longer own the directory.
     if self.writer != nil || self.hasDeferredPages && !Task.isCancelled {
       _ = try? self.use { try !$0.isInTransaction && $0.copyLog(SQLITE_CHECKPOINT_TRUNCATE) }
     }
     self.disconnect()
     self.account?.close()
-    // The handler and the peers hold the node, which holds this store.
+    // Breaks reference cycles: the handler and the peers hold the node, which holds this store.
     self.health.withLock { $0.handler = nil }
     self.layer.repair.peers.withLock { $0 = nil }
   }
@@ -237,13 +261,15 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     }
     guard isFirst else { return }
     self.readers.reject(with: error)
-    // Without a node or without peers, a later start may still repair it.
+    // Corruption is not made permanent if no node runs or no peer has responded, since a later
+    // start may still repair it.
     if error.isOfDatabase, handler != nil, !error.message.contains(PageRepair.silence) {
       try? self.files.replaceFile(at: self.path + "-corrupt", with: Array(error.message.utf8))
     }
     handler?(error)
   }
 
+  /// Runs the body unless the store has failed; any error of the body fails the store.
   func guarded<Value>(_ body: () throws -> Value) throws(StorageError) -> Value {
     if let failure = self.health.withLock({ $0.failure }) { throw failure }
     do { return try onDisk(body) } catch {
@@ -252,8 +278,10 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     }
   }
 
-  /// Runs the body with the writer; if it keeps the ``PageBuffer`` and staged pages, it must not use the files
-  /// directly.
+  /// Wakes the database, and runs the body with the writer; any error fails the store.
+  ///
+  /// The ``PageBuffer`` is flushed and staged pages are dropped first, unless `keepingBuffer` is
+  /// set. With that option, the body must not use the files directly.
   func use<Value>(keepingBuffer: Bool = false, _ body: (Writer) throws -> Value)
     throws(StorageError) -> Value
   {
@@ -279,14 +307,14 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   func perform<Output>(
     _ context: ApplyContext, workLimit: Int, _ body: @escaping (SQLiteDatabase) throws -> Output
   ) throws(StorageError) -> Result<Output, SQLiteError> {
-    // A running command has the buffer of the actions.
+    // Cancels a command that is being evaluated, since it uses the same buffer for its actions.
     self.changes.loan?.cancel()
     return try self.use { writer in
       guard writer.pages == nil else { return .failure(.commandInLog) }
       self.changes.status.withLock { $0.isNew = false }
       defer { self.readers.noteOpenBatch() }
       try self.changes.parts?.breakSeal(at: context.logID)
-      // A command may commit the batch.
+      // The parts are synced first, since a command may commit the batch.
       try self.changes.parts?.sync()
       return try writer.perform(context, workLimit: workLimit, body)
     }
@@ -317,7 +345,8 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     guard self.conversion == nil, !self.postponeCommit(through: position, notes: notes) else {
       return
     }
-    // The buffer is empty beside parts, and after a change of the schema.
+    // Keeping the buffer is safe here: it is empty while parts are stored, and after a change of
+    // the schema.
     try self.use(keepingBuffer: true) { writer in
       try self.changes.parts?.sync()
       writer.position = position
@@ -341,9 +370,11 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   /// Syncs the write-ahead log.
   public func sync(discardingNotesThrough index: LogIndex?) throws(StorageError) {
-    // The node would purge the entries from which a start could rebuild it.
+    // A sync must fail if the file is gone. Otherwise the node would purge the entries from which a
+    // start could rebuild the database.
     if let path = self.lostPath { throw .lostFile(path) }
-    // A host marks idle groups to compact its log, which need not wake them.
+    // A host takes marks of idle groups to compact its log, which need not wake a database that is
+    // already synced.
     if let asleep, asleep.isSynced, asleep.takesChanges, asleep.postponed == nil,
       !self.files.lacks(self.path)
     {

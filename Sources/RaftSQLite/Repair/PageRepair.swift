@@ -225,9 +225,12 @@ extension SQLiteStore: RepairableState {
     self.layer.repair.peers.withLock { $0 = peers }
   }
 
-  /// Waits neither for the database nor for its own repair, so replicas can repair each other.
+  /// Returns the pages that a peer asks for.
+  ///
+  /// It waits neither for the database nor for this replica's own repair, so two replicas can
+  /// repair each other.
   package func respond(toRepair request: [UInt8]) async -> [UInt8]? {
-    // The peer asks again, and then finds the pages that were only in memory.
+    // Flushes pages that are only in memory, so that the peer finds them when it asks again.
     self.account?.withMachine(needsSlot: false) { [weak self] in
       if self?.hasDeferredPages == true { try? self?.wakeUp() }
     }

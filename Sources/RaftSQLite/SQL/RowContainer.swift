@@ -1,5 +1,5 @@
 #if SQLite
-/// Gives the properties of a type the columns of a row.
+/// A keyed decoding container that maps the properties of a type to the columns of a row.
 ///
 /// The most common types are taken straight from a column that stores them as they are. Any other value gets a
 /// ``RowDecoder`` of its column, which converts it or describes the mismatch.
@@ -100,7 +100,7 @@ struct RowContainer<Key: CodingKey>: KeyedDecodingContainerProtocol {
 
 /// A type that a column usually stores without a conversion.
 private protocol PlainColumn: Decodable {
-  /// `nil` if the value is stored in another way.
+  /// Takes the value if it is stored as this type; `nil` if it needs a conversion.
   init?(plain stored: SQLValue)
 }
 

@@ -2,9 +2,13 @@
 import Raft
 import RaftJSON
 
-/// Decodes a row by the names of its columns, or its only column as a value.
+/// Decodes one row, either into properties by the names of its columns, or as a single value.
+///
+/// A property that is itself a structure or a collection is read from JSON in its column. Integers
+/// are converted only if they fit exactly.
 struct RowDecoder: Decoder, SingleValueDecodingContainer {
-  // With at most three words, it needs no allocation to become an `any Decoder`.
+  // The struct has at most three words, so that it fits into an `any Decoder` without an
+  // allocation.
   let table: RowTable
   /// Where the row is among the table's values.
   let range: Range<Int>
@@ -26,7 +30,8 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
   func decodeRow<Row: Decodable>(_ type: Row.Type) throws -> Row {
     guard self.range.count > 1 else { return try self.decode(type) }
     if self.table.hasProperties { return try Row(from: self) }
-    // Only a type with properties accepts several columns, so later rows are spared the slow tests of the type.
+    // Only a type with properties can be decoded from several columns, so later rows skip the slow
+    // checks of the type.
     let row: Row = try self.decode(type)
     self.table.hasProperties = true
     return row
@@ -81,12 +86,14 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
     return value
   }
 
+  /// Decodes a Foundation type, such as a date, from its usual representation in SQL.
   private func decode<Value: Decodable>(_ type: Value.Type, _ known: FoundationType) throws -> Value
   {
     let stored = try self.value
     var value = known.value(type, of: stored)
     if let number = stored.nearestReal {
-      // Only a program's own conformance can say that numbers are seconds since 2001, or cents.
+      // A program's own `SQLBindable` conformance may store numbers differently, such as seconds
+      // since 2001, or cents. The decoded value must therefore bind to the stored number again.
       func bound(_ value: Value?) -> Double? {
         value.flatMap { ($0 as? any SQLBindable)?.sqlValue.nearestReal }
       }
@@ -101,7 +108,10 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
     return value
   }
 
-  /// Decodes properties from columns; from the JSON in the only column if that is no property.
+  /// Decodes a type through its own initializer, from the columns or from JSON.
+  ///
+  /// A single column with a JSON object is ambiguous. It is first tried as a property of the type,
+  /// and is decoded as JSON if the type does not read it.
   private func decodeParts<Value: Decodable>(_ type: Value.Type) throws -> Value {
     guard self.codingPath.isEmpty, !self.table.isOnTrial,
       self.onlyValue?.text?.utf8.first(where: { $0 > UInt8(ascii: " ") }) == UInt8(ascii: "{")
@@ -114,7 +124,7 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
     return try self.json(for: type).decode(type)
   }
 
-  /// `nil` unless the row has one column.
+  /// The value of the row's only column; `nil` if it has several.
   private var onlyValue: SQLValue? {
     self.range.count == 1 ? self.table.values[self.range.lowerBound] : nil
   }
@@ -129,7 +139,10 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
     }
   }
 
-  /// An integer only if it is exact; a real number is rounded, but not to infinity or 0.
+  /// Converts the value to a floating-point number; `nil` if that would lose too much.
+  ///
+  /// An integer must be represented exactly. A real number may be rounded, but not to infinity or
+  /// 0.
   private func number<Number: BinaryFloatingPoint>(_: Number.Type) throws -> Number? {
     guard let real = try self.value.nearestReal, case let number = Number(real) else { return nil }
     var isClose = number.isFinite == real.isFinite && number.isZero == real.isZero
@@ -190,7 +203,7 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
 }
 
 extension SQLValue {
-  /// The nearest real number; `nil` for what is no number.
+  /// The nearest real number; `nil` if the value is not a number.
   fileprivate var nearestReal: Double? {
     switch self {
     case .integer(let number): Double(number)

@@ -1,9 +1,10 @@
 #if SQLite
-/// The rows that ``RowDecoder``s read, and the columns that their properties have matched.
+/// The rows that ``RowDecoder``s read, with a cache of which column matches each property.
 ///
-/// Swift copies a decoder's container for each property, so that refers only to this object. Each row is asked for the
-/// same properties in the same order, so a column is searched once, and afterwards is the next one in a list. One thread
-/// uses the object.
+/// Swift copies a decoder's container for each property, so the container holds little more than a
+/// reference to this object. Every row is asked for the same properties in the same order. A column
+/// is therefore searched for only once, and afterwards is usually the next item in the cache. Only
+/// one thread uses the object.
 final class RowTable {
   private struct Property {
     let name: String
@@ -12,18 +13,20 @@ final class RowTable {
   }
 
   let names: [String]
-  /// Empty for whole rows; the key of the property for one of their columns.
+  /// Empty if the table has whole rows; the property's key if it has a single column of a row.
   let codingPath: [any CodingKey]
   /// The values of all rows, one row after the other.
   @exclusivity(unchecked) var values: [SQLValue]
   /// Whether the rows are known to be of a type that takes its properties from the columns.
   @exclusivity(unchecked) var hasProperties: Bool = false
-  /// Set while it is open whether the only column is a property of the value, or its JSON.
+  /// Set during the attempt to decode the only column as a property of the value, and not as its
+  /// JSON.
   @exclusivity(unchecked) var isOnTrial: Bool = false
   /// Whether a decoder has asked for a value.
   @exclusivity(unchecked) var isRead: Bool = false
+  /// The cache of properties, in the order in which they were first asked for.
   @exclusivity(unchecked) private var properties: [Property] = []
-  /// The position in that list of the property that was found last.
+  /// The index in `properties` of the last match, after which the next search begins.
   @exclusivity(unchecked) private var last: Int = 0
 
   init(columns names: [String], values: [SQLValue], codingPath: [any CodingKey] = []) {
@@ -54,7 +57,7 @@ final class RowTable {
       let wanted: String = Self.plain(name)
       index = self.names.firstIndex { Self.plain($0) == wanted }
     }
-    // A type can compute its keys from a row's values, and must not make the list grow with the rows.
+    // A type can compute its keys from a row's values, so the size of the cache is limited.
     guard self.properties.count < self.names.count + 64 else { return index }
     if self.properties.isEmpty { self.properties.reserveCapacity(self.names.count) }
     self.properties.append(Property(name: name, index: index))
@@ -62,9 +65,10 @@ final class RowTable {
     return index
   }
 
+  /// The name in lower case and without underscores.
   private static func plain(_ name: String) -> String {
     guard name.utf8.allSatisfy({ $0 < 0x80 }) else { return name.lowercased().filter { $0 != "_" } }
-    // The same without the tables of Unicode, which cost more than the query of a row.
+    // A fast path for ASCII, since the Unicode tables cost more than querying a row.
     return String(unsafeUninitializedCapacity: name.utf8.count) { text in
       var count: Int = 0
       for byte in name.utf8 where byte != UInt8(ascii: "_") {
