@@ -1,8 +1,9 @@
 /// A closure that one thread can replace while others call it.
 ///
-/// A closure that is itself the state of a ``Guarded`` gets slower and needs more stack after each access;
-/// that type explains why. This one lends its closure to nobody. Callers get a copy, and only
-/// ``replace(with:)`` writes, so a call costs the same however many came before it.
+/// A closure that is itself the state of a ``Guarded`` gets slower and needs more stack after each
+/// access; that type explains why. This type avoids that by never exposing its closure for
+/// mutation. Callers get a copy, and only ``replace(with:)`` writes, so the cost of a call does not
+/// grow.
 package struct GuardedClosure<Closure: Sendable>: Sendable {
   private let closure: Guarded<Closure>
 

@@ -1,22 +1,27 @@
 package import RaftCollections
 import RaftPlatform
 
-/// The timers of the library, on one thread of the process.
+/// Runs the library's timers on one dedicated thread of the process.
 ///
-/// Those of Swift's runtime fire in the global pool, whatever executor the sleeping task prefers, so they
-/// stand still while the application occupies that pool.
+/// The timers of Swift's runtime fire in the global pool, whatever executor the sleeping task
+/// prefers, so they stall while the application occupies that pool. This thread keeps its own queue
+/// of timers, sleeps until the first is due, and runs its job. Jobs must be short, since each one
+/// delays all others.
 package final class SystemTimers: Sendable {
   typealias Job = @Sendable () -> Void
 
   private struct State {
     var queue = TimerQueue<Job>()
-    /// When the thread looks at the queue again; only an earlier timer must wake it.
+    /// When the thread next checks the queue; only a timer that is due earlier has to wake it.
     var wakeTime: Int64 = .max
   }
 
-  /// `nil` if the system provides no thread.
+  /// The timers of the process; `nil` if their thread could not be created.
   static let shared = try? SystemTimers()
-  /// The system's waits leave out the time that the computer is suspended, so none is longer than this.
+  /// The longest wait of the thread while a timer is pending, in nanoseconds.
+  ///
+  /// The system's waits do not count time during which the computer is suspended, so a long one
+  /// could end much too late.
   private static let waitMax: Int64 = 250_000_000
   private static var now: Int64 { Int64(bitPattern: raft_boot_time()) }
 
@@ -52,7 +57,10 @@ package final class SystemTimers: Sendable {
     }
   }
 
-  /// Runs a short job after this much real time; `nil` if the system provides no thread.
+  /// Runs a short job after this much real time.
+  ///
+  /// - Returns: The key for cancelling it; `nil` if there is no timer thread, and the job never
+  ///   runs.
   @discardableResult
   package static func run(after duration: Duration, _ job: @escaping @Sendable () -> Void)
     -> TimerKey?
@@ -81,12 +89,15 @@ package final class SystemTimers: Sendable {
   @discardableResult
   func remove(_ timer: TimerKey) -> Job? { self.state.withLock { $0.queue.remove(timer) } }
 
+  /// The thread's loop: runs the due jobs, and waits until the next one is due or an earlier is
+  /// added.
   private func serve() {
     while true {
       while let due = self.state.withLock({ $0.queue.next(through: Self.now) }) { due.event() }
       let wakeTime: Int64 = self.state.withLock { state in
         let now: Int64 = Self.now
-        // Most timers are removed at once. Their time still counts, or each of them would wake the thread.
+        // Most timers are cancelled soon. The thread keeps the wake time of a cancelled one, since
+        // otherwise every new timer would have to wake it.
         let planned: Int64 = state.wakeTime > now ? state.wakeTime : .max
         let next: Int64 = min(state.queue.nextTime ?? .max, planned)
         state.wakeTime = next == .max ? next : min(next, now + Self.waitMax)

@@ -1,6 +1,6 @@
-/// Keeps text from outside from controlling the terminal that shows it.
+/// Escapes untrusted text, so that it cannot control the terminal that shows it.
 package enum TerminalText {
-  /// Whether a terminal shows it as a character.
+  /// Whether a terminal shows the scalar as a character, so that it needs no escape.
   package static func shows(_ scalar: Unicode.Scalar) -> Bool {
     // The joiners are part of Persian words and of emoji.
     guard scalar != "\u{200C}", scalar != "\u{200D}" else { return true }
@@ -12,7 +12,7 @@ package enum TerminalText {
     }
   }
 
-  /// The text with escapes for all that a terminal does not show.
+  /// Returns the text with every control character or other unprintable scalar escaped.
   package static func printable(_ text: some StringProtocol) -> String {
     text.unicodeScalars.map { Self.shows($0) ? String($0) : $0.escaped(asASCII: true) }.joined()
   }

@@ -1,19 +1,23 @@
 internal import RaftConcurrency
 internal import Synchronization
 
-/// A connection with frames to one address, which is closed when no ``ConnectionChoice`` or call refers to it.
+/// A client's connection with binary frames to one address.
+///
+/// It is closed when no ``ConnectionChoice`` and no call refers to it any more.
 final class ClientConnection: Sendable {
-  /// Beyond so many waiting subscriptions, their replies could together exceed what a server buffers for a connection.
+  /// The most calls that may wait for events on one connection.
+  ///
+  /// The replies to more could together exceed what a server buffers for a connection.
   static let pollsMax: Int = 128
 
   let frames: FramePeerConnection
-  /// It differs from that of every other connection of the transport.
+  /// Identifies the connection among those of its transport.
   let number: Int
   /// How many calls wait for events.
   let pollCount: Atomic<Int> = Atomic(0)
   /// How many calls have got a response.
   let responseCount: Atomic<Int> = Atomic(0)
-  /// Whether it has been silent towards all its callers, so that none takes it for a further call.
+  /// Whether a call has timed out while no other got a response; the connection is then avoided.
   let isSilent: Atomic<Bool> = Atomic(false)
 
   init(_ frames: FramePeerConnection, number: Int) {
@@ -23,7 +27,9 @@ final class ClientConnection: Sendable {
 
   deinit { self.frames.close() }
 
-  /// Takes a further call, unless the connection is silent or has no room for it.
+  /// Admits a call, unless the connection is silent or already has too many polls.
+  ///
+  /// An admitted poll is added to `pollCount`, and the caller must subtract it when it ends.
   func admit(isPoll: Bool) -> Bool {
     guard !self.isSilent.load(ordering: .relaxed) else { return false }
     guard isPoll, self.pollCount.add(1, ordering: .relaxed).newValue > Self.pollsMax else {
@@ -34,7 +40,7 @@ final class ClientConnection: Sendable {
   }
 }
 
-/// The connections with frames that the clients of a transport have, by their addresses.
+/// Weak references to the connections that a transport's clients have open, by address.
 struct ClientConnections {
   private struct Entry {
     weak var connection: ClientConnection?
@@ -58,15 +64,17 @@ struct ClientConnections {
   }
 }
 
-/// Which of a transport's connections the calls for one group, or for a server without groups, take to each address.
+/// Chooses the connection to each address for the calls of one group, or of a server without
+/// groups.
 ///
-/// Behind a balancer, each connection leads to another host, and groups need different hosts. So a group that is
-/// redirected must not close its connection, which others may be using. It leaves it for one that it has not tried, and
-/// opens a new one only when it has tried all. A connection stays open for as long as some group stays with it.
+/// With a load balancer, each connection to one address may lead to another host, and different
+/// groups need different hosts. So a group that is redirected must not close its connection, which
+/// other groups may be using. It moves to an open connection that it has not tried, and opens a new
+/// one only when it has tried them all. A connection stays open as long as some group uses it.
 package final class ConnectionChoice: Sendable {
   private struct Use {
     var connection: ClientConnection?
-    /// The numbers of the connections that were left since the last result.
+    /// The numbers of the connections that this group has left since its last successful request.
     var tried: Set<Int> = []
   }
 
@@ -91,11 +99,11 @@ package final class ConnectionChoice: Sendable {
     let former: [String: Use] = self.uses.withLock { uses in
       exchange(&uses, with: uses.filter { addresses.contains($0.key) })
     }
-    // A connection is closed outside the lock.
+    // Keeps the former connections alive until here, so that they are closed outside the lock.
     extendLifetime(former)
   }
 
-  /// Leaves this connection, unless an earlier call has done so.
+  /// Stops using this connection, unless the group has already moved on from it.
   func leave(_ connection: ClientConnection?, to address: String) {
     self.uses.withLock { uses in
       guard let connection, uses[address]?.connection === connection else { return }

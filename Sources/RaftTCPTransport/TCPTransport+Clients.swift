@@ -12,7 +12,7 @@ extension TCPTransport {
     _ body: [UInt8], at address: String, by choice: ConnectionChoice, isPoll: Bool = false,
     within limit: Duration
   ) async throws(TransportError) -> [UInt8] {
-    // In a task of its own, since a cancellation does not end the wait for a frame.
+    // The call runs in its own task, since cancellation does not end the wait for a frame.
     let result = Promise<Result<[UInt8], TransportError>>()
     Task(executorPreference: self.executor) {
       do throws(TransportError) {
@@ -26,7 +26,7 @@ extension TCPTransport {
     return try await (result.value() ?? .failure(.connectionLost("the call was cancelled"))).get()
   }
 
-  /// Makes a further connection, which connects with its first call; `nil` if the address is not valid.
+  /// Creates another connection, which connects on its first call; `nil` if the address is invalid.
   func openClientConnection(to address: String) -> ClientConnection? {
     self.frameConnection(to: Member(id: 0, address: address), as: .client).map { frames in
       self.clientConnections.withLock { $0.add(frames, to: address) }
@@ -50,7 +50,7 @@ extension TCPTransport {
       } catch .unsupported {
       } catch {
         guard case .timedOut = error, limit >= .seconds(1) else { throw error }
-        // A balancer may give another connection to a server that does not hang.
+        // A load balancer may route another connection to a server that does not hang.
         choice.leave(connection, to: address)
         // If other calls have got responses meanwhile, only this group is slow.
         if connection.responseCount.load(ordering: .relaxed) == responseCount {

@@ -11,7 +11,7 @@ extension TCPTransport: ServerTransport, SharingTransport {
     try await self.serve(endpoint, at: address) { _ in }
   }
 
-  /// Opens the port of a server; `securing` adds to what the check of certificates knows.
+  /// Opens the port of a server; `securing` adds details for the check of peers' certificates.
   package func serve(
     _ endpoint: ServerEndpoint, at address: String, securing: (inout SecuredServer) -> Void
   ) async throws -> String {

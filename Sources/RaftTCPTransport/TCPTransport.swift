@@ -48,8 +48,9 @@ public final class TCPTransport: Transport {
     /// Called with the reason when a connection is rejected or ends early; a few times a second at
     /// most.
     public var log: (@Sendable (String) -> Void)?
-    /// After how long without messages a connection to this server's port is closed; longer than
-    /// the time after which peers close an unused connection.
+    /// How long a connection to this server's port may be idle before it is closed.
+    ///
+    /// It is longer than the time after which peers close an unused connection themselves.
     var idleTimeout = Duration.seconds(120)
 
     /// The default settings.
@@ -124,6 +125,8 @@ public final class TCPTransport: Transport {
     self.frameConnection(to: member, as: .node) ?? self.json.connection(to: member)
   }
 
+  /// Makes a connection that uses frames if the peer supports them; `nil` if the address is
+  /// invalid.
   func frameConnection(to member: Member, as user: PeerContext.User) -> FramePeerConnection? {
     guard let address = try? SocketAddress(parsing: member.address) else { return nil }
     let json = self.json.connection(to: member)
@@ -195,8 +198,9 @@ public final class TCPTransport: Transport {
     }
   }
 
-  /// Why this server and another one do not accept each other's encryption; `nil` if they do, or if
-  /// that one is not reached.
+  /// Why this server and a member do not accept each other's encryption.
+  ///
+  /// It is `nil` if they do, or if the member cannot be reached.
   package func securityProblem(with member: Member) async -> String? {
     await ServiceRoute.securityProblem(with: member, within: .seconds(5), over: self.http)
   }

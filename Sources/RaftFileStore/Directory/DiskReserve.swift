@@ -2,29 +2,33 @@ internal import Raft
 internal import RaftConcurrency
 internal import RaftFiles
 
-/// A file that reserves space, and the measurements of its disk; all calls block.
+/// A preallocated file whose space is given back when the disk is full; all calls block.
 ///
-/// When a write finds the disk full, the file shrinks by no more than that needs, since another program may
-/// take whatever becomes free. Its content means nothing, so it is never synced.
+/// A node with a full disk must still store votes, purges and deletions in order to recover. When a
+/// write finds the disk full, the file shrinks in small steps until the write fits, since another
+/// program may take whatever becomes free. It grows again once there is space. Its content means
+/// nothing, so it is never synced. This type also measures the free space for the `DiskLedger`.
 ///
-/// A quota can end the space although the file system shows free bytes. After such a failure, the free bytes are
-/// measured by *trials*, which allocate a file and remove it, until that limit is far away again.
+/// Under a quota, writes can fail although the file system reports free space. After such a
+/// failure, the free space is measured by *trials*, which allocate a temporary file and remove it,
+/// until the limit is far away again.
 final class DiskReserve: Sendable {
   let ledger: DiskLedger
   private let layout: DirectoryLayout
   private let fileSystem: any FileSystem
-  /// Orders the changes of the file's size, and has the time of the last trial.
+  /// Serializes changes of the file's size, and holds the time of the last trial.
   private let lock = Monitor<ContinuousClock.Instant?>(nil)
 
   init(_ layout: DirectoryLayout, _ fileSystem: any FileSystem, size: Int) {
-    (self.layout, self.fileSystem) = (layout, fileSystem)
+    self.layout = layout
+    self.fileSystem = fileSystem
     self.ledger = DiskLedger(reserveSize: size)
   }
 
   /// The size of the whole reserve in bytes; 0 for none.
   var size: Int { self.ledger.reserveSize }
 
-  /// The least that is released at once.
+  /// The smallest number of bytes that is released at once.
   private var piece: Int { max(1, min(64 << 10, self.size / 8)) }
 
   /// The free bytes of the disk.
@@ -32,11 +36,14 @@ final class DiskReserve: Sendable {
     get throws(FileError) { try self.fileSystem.availableBytes(at: self.layout.root) }
   }
 
+  /// The current size of the file.
   private var reserved: Int { (try? self.fileSystem.status(of: self.layout.reserve)?.size) ?? 0 }
 
-  /// Notes the free bytes, unless the reserve is in use; it is quick enough for each allocation.
+  /// Records the disk's free space in the ledger, unless part of the reserve has been released.
   ///
-  /// - Parameter byteCount: About how much the caller adds to the disk.
+  /// It is cheap enough to be called for each allocation.
+  ///
+  /// - Parameter byteCount: About how many bytes the caller adds to the disk.
   func noteFreeSpace(taking byteCount: Int = 0) {
     guard let free = try? self.available else { return }
     self.ledger.update { found in
@@ -45,9 +52,11 @@ final class DiskReserve: Sendable {
     }
   }
 
-  /// Gives the file as much of its size as there is space for, and notes the result.
+  /// Grows the file towards its full size as far as there is space, and updates the ledger.
   ///
-  /// - Parameter isLast: Whether to leave nothing for the writes that are under way.
+  /// Under a hidden limit, it also makes a trial if one is due.
+  ///
+  /// - Parameter isLast: Whether the store is closing, so that no write needs any space left.
   func refill(isLast: Bool = false) {
     self.lock.withLock { lastTrial in
       if self.size == 0 || self.reserved > self.size {
@@ -58,9 +67,10 @@ final class DiskReserve: Sendable {
       if reserved < self.size, free >= (isLast ? 1 : 2 * self.piece) {
         let usable = isLast ? free : free - self.piece
         try? self.grow(from: reserved, to: reserved + min(self.size - reserved, usable))
-        // A disk that fails is not known to be full.
+        // If the disk cannot be queried, it is not assumed to be full.
         guard let left = try? self.available else { return }
-        (reserved, free) = (self.reserved, left)
+        reserved = self.reserved
+        free = left
       }
       self.ledger.update { found in
         let isShort: Bool = reserved < self.size
@@ -69,7 +79,7 @@ final class DiskReserve: Sendable {
         found.free = min(free, isShort ? self.piece : found.hasHiddenLimit ? found.free : free)
       }
       guard reserved == self.size, !isLast, self.ledger.measurements.hasHiddenLimit else { return }
-      // Nothing requests trials for a store that another one wraps.
+      // Trials are also made without a request, since a store that another one wraps gets none.
       let isOverdue: Bool = lastTrial.map { $0 + .seconds(2) <= .now } ?? true
       guard self.ledger.takeTrialRequest() || isOverdue else { return }
       self.makeTrial(within: free)
@@ -77,13 +87,13 @@ final class DiskReserve: Sendable {
     }
   }
 
-  /// Notes how many of the bytes that the file system calls free can be allocated.
+  /// Measures how much of the reported free space can really be allocated, and updates the ledger.
   private func makeTrial(within free: Int) {
     // The margin keeps a trial from filling a disk that has no other limit.
     let goal: Int = min(self.ledger.trialSize, free - self.size / 2)
     let step: Int = max(self.size / 8, goal / 64, 1)
     let path: String = DirectoryLayout.unfinished(self.layout.reserve)
-    // A disk that fails is not known to be full.
+    // If the trial fails with an error, the disk is not assumed to be full.
     let found: Int = (try? self.fileSystem.tryAllocating(goal, inStepsOf: step, at: path)) ?? goal
     self.ledger.update { measurements in
       measurements.hasHiddenLimit = found < goal
@@ -91,7 +101,7 @@ final class DiskReserve: Sendable {
     }
   }
 
-  /// Allocates in steps, since btrfs frees no part of an extent.
+  /// Extends the file in steps, since btrfs frees no part of an extent when the file shrinks.
   private func grow(from start: Int, to end: Int) throws(FileError) {
     let file = try self.fileSystem.open(self.layout.reserve, .createIfMissing)
     defer { file.close() }
@@ -101,7 +111,11 @@ final class DiskReserve: Sendable {
     }
   }
 
-  /// Shrinks the file, also that of an earlier process; returns `false` if it has no more than it must keep.
+  /// Shrinks the file by `count` pieces, but not below `least` bytes.
+  ///
+  /// It also works on a file that an earlier process has left.
+  ///
+  /// - Returns: `false` if nothing could be released.
   func release(pieces count: Int, keeping least: Int) -> Bool {
     self.lock.withLock { _ in
       guard case let reserved = self.reserved, reserved > least,
@@ -120,7 +134,7 @@ final class DiskReserve: Sendable {
     }
   }
 
-  /// Runs the body again and again while the disk is full, and gives it growing parts of the reserve.
+  /// Runs the body, and retries it while the disk is full, releasing twice as much each time.
   ///
   /// The body must be repeatable from its beginning. A failed sync is never repeated.
   func retryingIfFull<Value>(keeping least: Int = 0, _ body: () throws(FileError) -> Value)
@@ -129,7 +143,8 @@ final class DiskReserve: Sendable {
     var count = 1
     while true {
       do throws(FileError) { return try body() } catch {
-        // Far beyond the whole reserve, the space that it frees is evidently of no use to the body.
+        // If the body still fails after far more than the whole reserve was released, the freed
+        // space does not help it.
         guard error.isLackOfSpace, count < 1 << 24, self.release(pieces: count, keeping: least)
         else { throw error }
         count *= 2

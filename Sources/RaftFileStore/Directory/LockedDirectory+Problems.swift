@@ -28,6 +28,7 @@ extension FileLogStore: ProblemStore, FileBackedStore {
     try await self.directory.saveProblems(bytes, in: self.directory.layout.root)
   }
 
+  /// The path of a file that the next start needs but that is gone; the writer's thread checks it.
   package func missingFile() async -> String? {
     let result = Promise<String?>()
     let isQueued = self.shared.withLock { [writer] shared in

@@ -16,10 +16,12 @@ extension FileLogStore {
     return .pending
   }
 
+  /// Has the writer's thread drain the queue.
   func wakeWriter() {
-    let (shared, writer, tailSize, directory) = (
-      self.shared, self.writer, self.configuration.tailSize, self.directory
-    )
+    let shared = self.shared
+    let writer = self.writer
+    let tailSize = self.configuration.tailSize
+    let directory = self.directory
     // The thread stops only after the queue is closed, and its last job drains the queue.
     _ = self.writing.submit {
       // Keep the directory locked while its files are written.
@@ -46,6 +48,7 @@ extension FileLogStore {
     }
   }
 
+  /// Writes and syncs one batch, reports it as durable, and then reclaims the space of purges.
   static func commit(
     _ batch: consuming LogBatch, _ shared: Guarded<Shared>, _ writer: Monitor<LogWriter?>,
     tailSize: Int
@@ -66,8 +69,9 @@ extension FileLogStore {
     self.attempt(shared, writer) { (writer) throws(StorageError) in try writer.reclaim() }
   }
 
-  /// Runs the body with the writer; after a failure the writer is gone, and all waiting writes
-  /// fail.
+  /// Runs the body with the writer; returns `false` if it fails or the writer is gone.
+  ///
+  /// A failure is final: the writer is dropped, and all waiting writes fail.
   @discardableResult
   static func attempt(
     _ shared: Guarded<Shared>, _ writer: Monitor<LogWriter?>,

@@ -18,7 +18,8 @@ public final class FileLogStore: LogStore {
     var queue = LogQueue()
     var disk = DiskIndex()
     var repairs = LogRepairs()
-    /// Work for the writer's thread after the next batch, which a busy log cannot delay further.
+    /// Jobs that the writer's thread runs after its next batch, so that a busy log cannot starve
+    /// them.
     var jobs: [WorkerThread.Job] = []
 
     /// The entries that are only on disk, by segment; empty unless `first` is among them.
@@ -27,6 +28,7 @@ public final class FileLogStore: LogStore {
       return self.disk.spans(from: first, through: end)
     }
 
+    /// Queues a write; returns whether the writer's thread must be woken.
     mutating func add(_ write: LogOperation, completion: IOCompletion?) throws(StorageError) -> Bool
     {
       let mustWake = try self.queue.add(write, completion: completion)
@@ -41,6 +43,7 @@ public final class FileLogStore: LogStore {
   }
 
   let shared = Guarded(Shared())
+  /// The writer of the segments; `nil` before the log is loaded, and after a failure.
   let writer: Monitor<LogWriter?>
   let directory: LockedDirectory
   let writing: WorkerThread
@@ -57,7 +60,8 @@ public final class FileLogStore: LogStore {
     configuration: FileStoreConfiguration
   ) throws(StorageError) {
     self.directory = directory
-    (self.configuration, self.catalog) = (configuration, catalog)
+    self.configuration = configuration
+    self.catalog = catalog
     let writer = Monitor<LogWriter?>(nil)
     let shared = self.shared
     self.writer = writer
@@ -68,7 +72,8 @@ public final class FileLogStore: LogStore {
           delay,
           {
             Self.attempt(shared, writer) { writer throws(StorageError) in
-              // Otherwise a process that is killed would start without its last writes applied.
+              // The seal includes the waiting commit position. Otherwise a process that is killed
+              // would restart without applying its last writes.
               try writer.seal(after: shared.withLock { $0.queue.isIdle ? $0.queue.take() : nil })
               try writer.removeSurplus { shared.withLock { $0.queue.isIdle } }
             }
@@ -93,7 +98,8 @@ public final class FileLogStore: LogStore {
   ///   corrupt; the log then rejects all calls.
   public func load() async throws(StorageError) -> StoredLog {
     try self.shared.withLock { (shared) throws(StorageError) in try shared.queue.requireUnloaded() }
-    let (directory, configuration) = (self.directory, self.configuration)
+    let directory = self.directory
+    let configuration = self.configuration
     let report = self.repairs.report == nil ? nil : self.reportCorrection
     let (recovered, writer) = try await self.writing.run { () throws(StorageError) in
       let recovered = try directory.recoverLog(configuration, correcting: report)
@@ -186,11 +192,13 @@ public final class FileLogStore: LogStore {
       }
       if let cached { return cached }
       guard !spans.isEmpty else { throw StorageError(.missing, "no segment holds entry \(first)") }
-      let (repairs, number) = (self.repairs, spans[0].segment.header.number)
+      let repairs = self.repairs
+      let number = spans[0].segment.header.number
       if let gap = repairs.gaps.first(where: { $0.first <= first && first <= $0.last }) {
         throw gap.error(repairs.segments[number]?.error)
       }
-      // An unknown hole fails the read, so that it is examined even if it held no wanted entry.
+      // A hole that is not known yet fails the read, so that its segment is examined even if the
+      // hole held none of the wanted entries.
       let isKnown = repairs.segments[number] != nil || repairs.unrepairable[number] != nil
       let read = LogRead(first: first, last: last, byteLimit: byteLimit, skipsHoles: isKnown)
       do throws(StorageError) {
@@ -201,7 +209,7 @@ public final class FileLogStore: LogStore {
         try self.shared.withLock { (shared) throws(StorageError) in
           try shared.queue.cache.require(first)
         }
-        // Or a repair has replaced it.
+        // A repair may also have replaced the segment meanwhile.
         let isReplaced =
           !self.repairs.segments.isEmpty
           || self.shared.withLock {
@@ -224,7 +232,8 @@ public final class FileLogStore: LogStore {
       try shared.queue.requireReadable()
       return shared.spans(from: first, through: last)
     }
-    let (writer, allowsRepairs) = (self.writer, self.repairs.report != nil)
+    let writer = self.writer
+    let allowsRepairs = self.repairs.report != nil
     if spans.last?.last == last {
       do throws(StorageError) {
         return try await self.reading.run { () throws(StorageError) in
@@ -233,7 +242,7 @@ public final class FileLogStore: LogStore {
           return try read.read(spans)
         }
       } catch {
-        // Reads of entries correct what they can, and list the gaps.
+        // Falls back to reading the entries, which corrects what it can and records the gaps.
         guard allowsRepairs else { throw error }
       }
     }
@@ -296,7 +305,8 @@ public final class FileLogStore: LogStore {
   /// Closes the snapshots of the same ``FileStore``, too. A second call does nothing.
   public func close() async {
     guard self.shared.withLock({ $0.queue.close() }) else { return }
-    let (shared, writer) = (self.shared, self.writer)
+    let shared = self.shared
+    let writer = self.writer
     _ = self.writing.submit {
       Self.drain(shared, writer, tailSize: 0)
       Self.attempt(shared, writer) { (writer) throws(StorageError) in try writer.close() }
@@ -323,8 +333,11 @@ extension FileLogStore: ReservingStore {
     self.directory.reserve.release(pieces: count, keeping: self.disk.reserveOfLog)
   }
 
+  /// Queues a measurement of the free space on the writer's thread, unless one is already queued.
   private func checkSpace() {
-    let (shared, writer, isMeasuring) = (self.shared, self.writer, self.isMeasuring)
+    let shared = self.shared
+    let writer = self.writer
+    let isMeasuring = self.isMeasuring
     guard !isMeasuring.withLock({ exchange(&$0, with: true) }) else { return }
     _ = self.writing.submit {
       isMeasuring.withLock { $0 = false }

@@ -30,7 +30,11 @@ extension FileLogStore: RepairableLogStore {
     if let error = await self.mend([]).wait() { throw error }
   }
 
-  /// After the waiting writes, examines these segments, and repairs all that needs no more entries.
+  /// Queues a job that examines these segments, and makes every repair that needs no further
+  /// entries.
+  ///
+  /// The job runs on the writer's thread after the waiting writes. The promise gets its error, or
+  /// `nil`.
   @discardableResult
   func mend(_ suspects: [UInt64]) -> Promise<StorageError?> {
     let result = Promise<StorageError?>()
@@ -83,7 +87,8 @@ extension FileLogStore: RepairableLogStore {
     let writer = try self.withWriter { $0 }
     guard let (file, next, end) = writer.segment(number) else { return }
     do throws(StorageError) {
-      var (index, source) = (writer.currentIndex.index, DiskIndex.Source.current)
+      var index = writer.currentIndex.index
+      var source = DiskIndex.Source.current
       if let next {
         (index, source) = try GapReplay.index(of: file, before: next, report: self.reportCorrection)
       }
@@ -109,12 +114,16 @@ extension FileLogStore: RepairableLogStore {
     }
   }
 
+  /// Marks a segment as unrepairable, and reports that once.
   private func giveUp(_ number: UInt64, _ error: StorageError) {
     let known = self.shared.withLock { $0.repairs.unrepairable.updateValue(error, forKey: number) }
     if known == nil { self.report(.unrepairable(error)) }
   }
 
-  /// Takes the next step towards an intact log; `true` if there is none.
+  /// Takes the next step towards an intact log.
+  ///
+  /// - Returns: `true` if no step is left, because the log is intact or waits for entries from
+  ///   peers.
   private func settle(_ examined: inout Set<UInt64>) throws(StorageError) -> Bool {
     let writer = try self.withWriter { $0 }
     try self.restoreRecords(of: writer)
@@ -154,7 +163,7 @@ extension FileLogStore: RepairableLogStore {
     return false
   }
 
-  /// Writes original bytes over holes, and drops the segments that are intact or gone.
+  /// Writes the original records over holes, and forgets the segments that are now intact or gone.
   private func restoreRecords(of writer: LogWriter) throws(StorageError) {
     let repairs = self.repairs
     for (number, segment) in repairs.segments {
@@ -180,9 +189,13 @@ extension FileLogStore: RepairableLogStore {
   /// Reads the last segment again, for the memberships and timestamps of its former gaps.
   private func completeIndex(of writer: LogWriter) throws(StorageError) {
     let index = try writer.currentIndex.segment.buildIndex(through: writer.encoder.position)
-    try self.withWriter { ($0.index, $0.isIndexPartial) = (index, false) }
+    try self.withWriter {
+      $0.index = index
+      $0.isIndexPartial = false
+    }
   }
 
+  /// Replaces the log by an intact copy of its entries, for holes that cannot be repaired in place.
   private func rewrite(
     _ writer: LogWriter, _ spans: [DiskIndex.Span],
     reading read: (LogIndex) throws(StorageError) -> [EntrySlice]
@@ -196,7 +209,7 @@ extension FileLogStore: RepairableLogStore {
     try self.withWriter { (writer) throws(StorageError) in
       var disk = try writer.adoptReplacement(in: self.directory.segments(self.configuration))
       self.shared.withLock { shared in
-        // Truncations and purges that have arrived meanwhile.
+        // Applies the truncations and purges that have arrived during the copy.
         disk.truncate(from: shared.disk.next)
         disk.purge(upTo: shared.queue.cache.purged.nextIndex)
         swap(&shared.disk, &disk)

@@ -75,7 +75,7 @@ public struct StoreCase: Sendable, Identifiable {
     }
   }
 
-  /// The same case, which examines only one of so many power cuts and corrupt bytes.
+  /// Returns a copy of the case that examines only one in `count` power cuts and corrupt bytes.
   package func examining(oneIn count: Int) -> StoreCase {
     var sample = self
     sample.examinedOneIn = count
@@ -119,6 +119,7 @@ public struct StoreCase: Sendable, Identifiable {
     try outcome.get()
   }
 
+  /// Opens the stores at the location, runs the body, and closes them whatever its result.
   private func examine<Factory: StoreFactory>(
     _ location: Factory.Place, of factory: Factory, waitingAtMost limit: Duration?,
     _ body: (StoreFixture) async throws -> Void

@@ -1,7 +1,10 @@
 internal import Raft
 internal import RaftMemoryStore
 
-/// Real nodes on the stores under test, beside a node with the library's stores in memory.
+/// Runs a cluster of real nodes on the stores under test.
+///
+/// Two nodes use those stores, and a third uses the library's stores in memory, so that snapshots
+/// travel between both kinds.
 public enum ClusterSuite {
   /// The cases.
   public static let cases: [StoreCase] = [

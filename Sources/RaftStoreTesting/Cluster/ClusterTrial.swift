@@ -9,10 +9,10 @@ package struct ClusterTrial<Machine: StateMachine, State: Equatable & Sendable> 
   let nodes: TrialNodes<Machine>
   /// Whether a node that has stopped finds its data again.
   let restarts: Bool
-  /// The command with this number; `nil` to leave it out.
+  /// Makes the command with this number; it returns `nil` to leave that command out.
   let command: (Int) -> Machine.Command?
   let observe: @Sendable (Machine) async throws -> State
-  /// Whether a state has the effect of the command with this number, as far as that can be told.
+  /// Whether a state contains the effect of the command with this number; by default always `true`.
   var contains: (State, Int) -> Bool = { _, _ in true }
   private var nextNumber: Int = 0
   private var acknowledged: [Int] = []
@@ -50,7 +50,8 @@ package struct ClusterTrial<Machine: StateMachine, State: Equatable & Sendable> 
 
   // MARK: Steps
 
-  /// Node 2 gets a snapshot from node 1, and node 3 gets one from node 2.
+  /// Forms the cluster, so that node 2 gets a snapshot from node 1, and node 3 gets one from node
+  /// 2.
   private mutating func form() async throws {
     try await self.nodes.start(1).bootstrap(with: [self.nodes.member(1)])
     try await self.write(count: 20)
@@ -72,7 +73,8 @@ package struct ClusterTrial<Machine: StateMachine, State: Equatable & Sendable> 
     try await self.expectAgreement("after node \(id) has joined")
   }
 
-  /// A follower returns to the same leader, and needs a snapshot and the entries after it.
+  /// Restarts a follower under the same leader, so that it needs a snapshot and the entries after
+  /// it.
   private mutating func restartFollower() async throws {
     let leader: NodeID = try await self.nodes.retry("a leader") { $0.id }
     let follower: NodeID = leader == 3 ? 1 : 3

@@ -1,7 +1,7 @@
 package import Raft
 import RaftConcurrency
 
-/// The machine with which real nodes try stores and transports: a list of the commands that it was given.
+/// The state machine for trials of stores and transports; its state is the list of its commands.
 ///
 /// With a ``TrialDatabase`` it is durable, so its nodes store marks and stream their state, as on SQLite.
 package struct TrialMachine: DurableStateMachine {
@@ -10,7 +10,9 @@ package struct TrialMachine: DurableStateMachine {
 
   package init(in database: TrialDatabase? = nil) { self.database = database }
 
-  /// The command with this number, which is below 256; a few of them fill several pieces of a snapshot.
+  /// The command with this number, which must be below 256.
+  ///
+  /// Every eighth is large, so that a snapshot needs several pieces.
   package static func command(_ number: Int) -> [UInt8] {
     [UInt8(number)] + StoreFixture.content(number % 8 == 3 ? 30_000 : number, seed: UInt64(number))
   }
@@ -66,12 +68,12 @@ package struct TrialMachine: DurableStateMachine {
   }
 }
 
-/// The database of a ``TrialMachine``, which outlives its node.
+/// The simulated database of a ``TrialMachine``; it is kept in memory, and outlives its node.
 package final class TrialDatabase: DurableStore {
   fileprivate struct Content {
     var commands: [[UInt8]] = []
     var position: LogID?
-    /// The commands with those of the batch that is not committed yet.
+    /// All commands, including those of the batch that is not committed yet.
     var staged: [[UInt8]]?
     var notes: [(index: LogIndex, bytes: [UInt8])] = []
   }

@@ -22,7 +22,7 @@ package final class TrialNodes<Machine: StateMachine> {
     }
   }
 
-  /// Makes a node reachable; at the given address, if it has run before.
+  /// Makes a node reachable; the second argument is its former address if it has run before.
   package typealias Connecting = (RaftNode<Machine>, String?) async throws -> Link
 
   private struct Running {
@@ -43,7 +43,7 @@ package final class TrialNodes<Machine: StateMachine> {
   /// The last message that a peer has rejected, which explains a step that does not end.
   private let rejection = Guarded<String?>(nil)
 
-  /// Creates the nodes; stores and a network that are not given are those in memory.
+  /// Creates an empty set of nodes; by default they use stores and a network in memory.
   package init(
     waitingAtMost limit: Duration, machine: @escaping (NodeID) async throws -> Machine,
     stores: ((NodeID) async throws -> StorePair)? = nil, connect: Connecting? = nil
@@ -75,7 +75,8 @@ package final class TrialNodes<Machine: StateMachine> {
     configuration.appendTimeout = .seconds(2)
     configuration.readTimeout = .seconds(2)
     configuration.diskStallLimit = nil
-    // The others must elect a leader, and read the entries for a lagging peer from their stores.
+    // Without a handover, a failover needs an election. Without entries in memory, a leader must
+    // read those for a lagging peer from its store.
     configuration.isHandoverAtShutdownEnabled = false
     configuration.tailBytesMax = 1
     return configuration
@@ -163,7 +164,7 @@ package final class TrialNodes<Machine: StateMachine> {
   }
 }
 
-/// The transport of a node that must exist before its real transport can be opened.
+/// Forwards to a transport that is set later, since a node must exist before its port is opened.
 private struct LateTransport: Transport {
   let base = Guarded<(any Transport)?>(nil)
 

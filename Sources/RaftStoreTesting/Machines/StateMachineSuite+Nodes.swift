@@ -23,7 +23,8 @@ extension StateMachineSuite {
       var version: Int = 1
       try await ClusterTrial(
         on: nodes,
-        // A new database lacks the state that the marks in the node's snapshot store stand for.
+        // A durable machine is restarted only if it can be reopened. A new database would lack the
+        // state that the marks in the node's snapshot store refer to.
         restarts: fixture.reopening != nil || !(Machine.self is any DurableStateMachine.Type),
         command: { fixture.command($0, raising: &version) },
         observe: fixture.observing
@@ -37,6 +38,7 @@ extension StateMachineSuite {
     return [self.rewriting] + (self.fixture.reopening.map { [self.reopened(by: $0)] } ?? [])
   }
 
+  /// The case that writes one frozen state several times, while the machine goes on.
   private var rewriting: StateMachineCase {
     let fixture = self.fixture
     return StateMachineCase(
@@ -59,6 +61,7 @@ extension StateMachineSuite {
     }
   }
 
+  /// The case that closes a database and opens it again.
   private func reopened(by reopening: @escaping @Sendable (Machine) async throws -> Machine)
     -> StateMachineCase
   {

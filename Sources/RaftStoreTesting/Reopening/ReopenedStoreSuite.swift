@@ -1,6 +1,6 @@
 internal import Raft
 
-/// What stores must keep when they are closed and opened again.
+/// The cases that check what stores keep when they are closed and opened again.
 public enum ReopenedStoreSuite {
   /// The cases.
   public static let cases: [StoreCase] = identity + extent + content + snapshots + compaction

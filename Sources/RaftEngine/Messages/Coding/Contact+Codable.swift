@@ -14,7 +14,7 @@ extension Contact: Codable, CodableMessagePart {
       receiver: try fields.required("receiver"),
       receiverIncarnation: try fields.optional("receiverIncarnation"),
       leadershipRule: try fields.optional("leadershipRule"))
-    // A newer version passes, so that the node can reject it with the reason.
+    // A newer version is decoded, so that the node can reject it and give the reason.
     guard self.protocolVersion >= 1 else { throw decoder.invalid("there is no protocol 0") }
   }
 

@@ -10,7 +10,7 @@ package protocol MessagePart: SendableMetatype {
   func encodePart(to encoder: any Encoder) throws
 }
 
-/// A part whose `Codable` form has no number of 64 bits, and is therefore its form in messages too.
+/// A part whose `Codable` form has no plain 64-bit number, and can be used in messages unchanged.
 package protocol CodableMessagePart: MessagePart, Codable {}
 
 extension CodableMessagePart {
@@ -24,7 +24,7 @@ extension CodableMessagePart {
   }
 }
 
-/// Passes a part through the containers of `Codable`.
+/// Adapts a ``MessagePart`` to `Codable`, so that keyed and unkeyed containers can hold it.
 struct CodedPart<Part: MessagePart>: Codable {
   let part: Part
 

@@ -21,7 +21,7 @@ extension Timestamp: MessagePart {
   }
 }
 
-/// Terms are below 2^63 in every format, so that a node can count on from any of them.
+/// Terms are below 2^63 in every format, so that incrementing a received one cannot overflow.
 extension Term: MessagePart {
   package init(partFrom decoder: any Decoder) throws {
     self.init(UInt64(try Int64(partFrom: decoder)))
@@ -32,7 +32,7 @@ extension Term: MessagePart {
   }
 }
 
-/// Indices are below 2^63 in every format, so that a node can count on from any of them.
+/// Indices are below 2^63 in every format, so that adding to a received one cannot overflow.
 extension LogIndex: MessagePart {
   package init(partFrom decoder: any Decoder) throws {
     self.init(UInt64(try Int64(partFrom: decoder)))
