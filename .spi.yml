@@ -1,18 +1,22 @@
+# The Swift Package Index builds its API reference from this file, and opens it at the first target.
+# The format has no key for traits. None is needed, since SwiftPM enables all traits when it extracts
+# symbols for DocC. The builder must have the libraries of SQLite, OpenSSL and RocksDB for that.
 version: 1
 builder:
   configs:
     - platform: linux
       documentation_targets:
+        - RaftService
+        - RaftSQLite
+        - RaftTesting
         - Raft
         - RaftEngine
-        - RaftService
         - RaftCluster
         - RaftSessions
         - RaftCoordination
         - RaftMemoryStore
         - RaftFileStore
         - RaftRocksDBStore
-        - RaftSQLite
         - RaftFiles
         - RaftStoreCoding
         - RaftTCPTransport
@@ -20,7 +24,6 @@ builder:
         - RaftHTTP
         - RaftSockets
         - RaftTLS
-        - RaftTesting
         - RaftStoreTesting
         - RaftTransportTesting
         - RaftSimulator

@@ -14,12 +14,33 @@ struct PagesTests {
     }
   }
 
+  /// The symbols that a page of a DocC catalog lists under its heading "Topics".
+  ///
+  /// The result is empty if that heading is missing, or if one of its groups lists nothing.
+  private static func topics(of page: String) -> [String] {
+    let lines = page.split(separator: "\n").drop { $0 != "## Topics" }.dropFirst()
+    var groups: [[String]] = []
+    for line in lines {
+      if line.hasPrefix("## ") { break }
+      if line.hasPrefix("### ") {
+        groups.append([])
+      } else if line.hasPrefix("- ``"), line.hasSuffix("``"), !groups.isEmpty {
+        groups[groups.count - 1].append(String(line.dropFirst(4).dropLast(2)))
+      }
+    }
+    if groups.contains(where: { $0.isEmpty }) { return [] }
+    return groups.flatMap { $0 }
+  }
+
   @Test("Every library product has a catalog, which is built and whose samples are compiled")
   func catalogs() throws {
     let products = try Self.products()
     #expect(products.contains("Raft") && products.contains("RaftFileStore"))
-    let sites = try SourceTree.text(of: ".ci/build-docs").split(separator: "\n")
-      .filter { $0.hasPrefix("site ") }.map { $0.split(separator: " ")[1] }
+    // The script builds the modules that the landing page of the site lists.
+    let landing = ".ci/swift-raft.docc/swift-raft.md"
+    let script = try SourceTree.text(of: ".ci/build-docs")
+    #expect(script.contains("landing=\(landing)\n"))
+    let modules = Self.topics(of: try SourceTree.text(of: landing))
     let samples = try SourceTree.text(of: ".ci/check-examples")
     #expect(samples.contains("for page in docs/*.md docs/*/*.md Sources/*/*.docc/*.md; do"))
     let index = try SourceTree.text(of: ".spi.yml") + "\n"
@@ -33,10 +54,39 @@ struct PagesTests {
       #expect(text.hasPrefix("# ``\(product)``\n"), "\(page)")
       #expect(
         text.contains("```swift") || text.contains("`docs/"), "\(page) has no example or guide")
-      #expect(text.contains("## Topics"), "\(page) has no topics")
-      #expect(sites.contains(product[...]), ".ci/build-docs has no site of \(product)")
+      #expect(modules.contains("/\(product)"), "\(landing) does not list \(product)")
       #expect(index.contains("- \(product)\n"), "the index of packages does not build \(product)")
     }
+  }
+
+  @Test("Every page of a catalog has topics, and each of its topics lists a symbol")
+  func catalogTopics() throws {
+    let pages = try SourceTree.paths(in: "Sources", endings: [".md"])
+      .filter { $0.contains(".docc/") }
+    #expect(pages.contains("Sources/RaftService/RaftService.docc/RaftServer.md"))
+    for page in pages {
+      let symbols = Self.topics(of: try SourceTree.text(of: page))
+      #expect(!symbols.isEmpty, "\(page) has no topics, or an empty one")
+    }
+  }
+
+  @Test("A heading without symbols does not count as topics")
+  func emptyTopics() {
+    let page: String = "# ``Module``\n\n## Topics\n\n### First\n\n- ``A``\n- ``B``\n"
+    #expect(Self.topics(of: page) == ["A", "B"])
+    #expect(Self.topics(of: page + "\n### Second\n").isEmpty)
+    #expect(Self.topics(of: "# ``Module``\n\n## Topics\n").isEmpty)
+    #expect(Self.topics(of: "# ``Module``\n\n### First\n\n- ``A``\n").isEmpty)
+  }
+
+  @Test(
+    "The landing page of each main product has a whole example, which is compiled",
+    arguments: ["RaftService", "RaftSQLite", "RaftTesting"])
+  func wholeExample(of product: String) throws {
+    let text = try SourceTree.text(of: "Sources/\(product)/\(product).docc/\(product).md")
+    // A comment in the line before a block would make it a fragment, or leave it uncompiled.
+    #expect(text.contains("\n\n```swift\nimport \(product)\n"))
+    #expect(text.contains("@main ") || text.contains("@Test "))
   }
 
   @Test("The manual lists every product")
