@@ -1,19 +1,24 @@
 import RaftCluster
 
-/// Counts the calls of clients that a server is handling, and limits them.
+/// Counts the client calls that a server is handling, and rejects those that exceed its limits.
 ///
-/// Each may hold a connection, and the members need some of the port's, too. The requests of a group that is slow or has
-/// no majority pile up. So a group takes at most two thirds of what the others leave, as it does of a host's memory.
+/// Each call may occupy a connection, and the port must keep some connections for the cluster's own
+/// members. Polls for events are therefore limited to half of the port's connections, and all other
+/// requests to a quarter.
+///
+/// On a host, requests pile up for a group that is slow or has no majority. To leave room for other
+/// groups, one group may use at most two thirds of the request slots that the others leave free.
 struct CallCounts {
-  /// How many calls wait for events.
+  /// The number of calls that are waiting for events.
   private(set) var pollCount: Int = 0
-  /// How many other calls there are, in all and for each group.
+  /// The number of calls other than polls for events.
   private var requestCount: Int = 0
+  /// The share of `requestCount` for each group that has a call in progress.
   private var groupCounts: [String: Int] = [:]
 
   /// Counts a call until ``end(_:)``, or throws `overloaded` if there is no room for it.
   ///
-  /// - Parameter connectionsMax: The limit of the port; `nil` if the transport has none.
+  /// - Parameter connectionsMax: The port's connection limit, or `nil` to admit every call.
   mutating func begin(_ call: ClientRequest, connectionsMax: Int?) throws(ClusterError) {
     if let connectionsMax, let obstacle = self.obstacle(to: call, connectionsMax: connectionsMax) {
       throw ClusterError(
@@ -22,9 +27,10 @@ struct CallCounts {
     self.add(1, for: call)
   }
 
+  /// Stops counting a call that `begin` has admitted.
   mutating func end(_ call: ClientRequest) { self.add(-1, for: call) }
 
-  /// Describes the calls that leave no room for this one; `nil` if there is room.
+  /// Describes the calls that leave no room for `call`, or returns `nil` if there is room.
   private func obstacle(to call: ClientRequest, connectionsMax: Int) -> String? {
     if case .events = call.action {
       let pollsMax: Int = max(connectionsMax / 2, 1)

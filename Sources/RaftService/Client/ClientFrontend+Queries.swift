@@ -17,7 +17,10 @@ extension ClientFrontend {
     return try self.checked(await self.machine.run(query, at: replica, consistency, limit))
   }
 
-  /// Runs those queries of a batch that pass all checks; one that is rejected fails no other.
+  /// Runs the queries of a batch that pass all checks, and returns the reply.
+  ///
+  /// A rejected query does not fail the others. The reply has the outcomes of a prefix of the
+  /// batch, in order, and a token if the result of the next query is held for a later fetch.
   func queries(
     _ call: Call, at replica: RaftServer<Machine>, _ consistency: ReadConsistency, _ limit: Duration
   ) async throws(ClusterError) -> ClientBatch.Reply {
@@ -42,14 +45,16 @@ extension ClientFrontend {
     return reply
   }
 
-  /// Waits for the result that the reply to a batch has left out, and returns its bytes; none if it is not held.
+  /// Waits for a query result that was left out of a batch's reply, and returns its bytes.
   ///
-  /// That is no failure of the server: a balancer may have given the call to another one.
+  /// Returns an empty array if no result is held under `token`. That is not an error, because a
+  /// load balancer may have sent this call to a different server than the batch.
   func heldResult(under token: UInt64) async throws(ClusterError) -> [UInt8] {
     guard let outcome = await self.heldQueryResults.takeResult(token) else { return [] }
     return try self.checked(outcome.get())
   }
 
+  /// Decodes each query of a batch and applies the filters, with a separate result for each.
   private func admit(_ batch: ClientBatch, of call: Call, at replica: RaftServer<Machine>)
     -> [Result<ListedQuery, ClusterError>]
   {
@@ -80,7 +85,7 @@ extension ClientFrontend {
     return ListedQuery(operation: operation, entry: entry, readsResultBack: readsResultBack)
   }
 
-  /// Returns a result unless it exceeds a message.
+  /// Returns `result`, or throws `tooLarge` if it does not fit into one message.
   private func checked(_ result: [UInt8]) throws(ClusterError) -> [UInt8] {
     let bytesMax: Int = self.options.transport.messageBytesMax
     guard result.count > bytesMax - 1024 else { return result }

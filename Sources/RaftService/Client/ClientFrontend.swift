@@ -3,19 +3,31 @@ import RaftCluster
 import RaftConcurrency
 import RaftTCPTransport
 
-/// Handles the calls of ``RaftClient``s; the port has checked their credentials.
+/// A handler for the calls of ``RaftClient``s, whose credentials the port has already checked.
 protocol ClientResponder: Sendable {
+  /// Handles an encoded request, and returns the encoded reply.
+  ///
+  /// - Parameter application: The application that the port has identified as the caller, if any.
   func respond(to body: [UInt8], from application: String?) async -> [UInt8]
 }
 
-/// Admits the requests of clients to a server or a host, and passes each to a replica.
+/// Admits client requests to a server or host, and passes each one to a replica.
 ///
-/// `Owner` is the machine of the server by which clients know the cluster; for a host, the registry.
+/// Clients are not members of the cluster. They may be misconfigured, run a different build, or
+/// send more than the server can handle. The frontend therefore checks that a request is meant for
+/// this cluster and this state machine, counts it against the limits in `CallCounts`, decodes it
+/// with bounded work, and applies the application's filters. No command or query reaches a replica
+/// without passing these checks.
+///
+/// `Owner` is the state machine of the server whose cluster ID clients see. On a standalone server
+/// it equals `Machine`; on a host it is the group registry.
 final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientResponder {
-  /// Where requests go.
+  /// The replicas that serve the requests.
   enum Replicas {
+    /// The only replica of a standalone server.
     case single(RaftServer<Machine>)
-    /// Waits for the replica of a group, or throws the error that redirects the client.
+    /// A host's lookup, which waits for a group's replica or throws an error that redirects the
+    /// client.
     case groups(@Sendable (String, Duration) async throws(ClusterError) -> RaftServer<Machine>)
   }
 
@@ -26,19 +38,25 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     let application: String?
   }
 
+  /// The server that owns the port: the standalone server, or a host's registry.
   let owner: RaftServer<Owner>
   let machine = MachineCapabilities<Machine>()
+  /// Write responses that did not fit into the reply to their batch.
   let heldResponses = HeldResponses()
-  /// Callers often give up on queries, and a result that is dropped is only read again; so little is kept.
+  /// Query results that were left out of the reply to their batch.
+  ///
+  /// The limit is small because callers often abandon queries, and a dropped result only means that
+  /// the query runs again.
   let heldQueryResults = HeldResponses(bytesMax: 32 << 20)
   let callCounts: Guarded<CallCounts> = Guarded(CallCounts())
   private let replicas: Replicas
 
   init(at owner: RaftServer<Owner>, for replicas: Replicas) {
-    (self.owner, self.replicas) = (owner, replicas)
+    self.owner = owner
+    self.replicas = replicas
   }
 
-  /// It is inlined, so that reading one option does not copy all.
+  /// The owner's options, inlined so that reading one option does not copy all of them.
   @inline(__always) var options: ServerOptions { self.owner.shared.options }
   var clock: any NodeClock { self.owner.node.clock }
 
@@ -56,6 +74,8 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     }
   }
 
+  /// Checks a request's header and the server's limits, serves the request, and returns the payload
+  /// of the reply.
   private func admit(_ body: [UInt8], _ application: String?) async throws(ClusterError) -> [UInt8]
   {
     guard self.owner.node.configuration.role == .replica else {
@@ -91,7 +111,8 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     return try await self.route(call, in: cluster)
   }
 
-  /// Returns the ID of the cluster, unless the client is meant for other servers.
+  /// Checks that a request is meant for this cluster and state machine, and returns the cluster's
+  /// ID without its generation.
   private func check(_ target: ClientRequest.Target) throws(ClusterError) -> String {
     if let name = target.clusterName, name != self.options.clusterName {
       let own = self.options.clusterName.map { "is named '\($0)'" } ?? "has no name"
@@ -115,7 +136,8 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     guard let id = self.owner.node.metrics.cluster else {
       throw ClusterError(.unavailable, "the server has not joined a cluster yet")
     }
-    // An unsafe recovery continues the cluster, but the client must see in a greeting that it is no copy.
+    // An unsafe recovery keeps the cluster ID and raises its generation. The client must greet the
+    // server again to verify that the new generation is not a recovered copy.
     let cluster = "\(ClusterID(high: id.high, low: id.low))"
     guard target.cluster ?? cluster == cluster else { throw .otherCluster }
     guard id.generation <= target.generation ?? .max else { throw .tooLate }
@@ -124,7 +146,8 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
 
   /// Finds the replica for a call, and serves it there.
   private func route(_ call: Call, in cluster: String) async throws(ClusterError) -> [UInt8] {
-    let (header, owner) = (call.header, self.owner)
+    let header = call.header
+    let owner = self.owner
     switch self.replicas {
     case .single(let replica):
       return try await self.serve(call, at: replica, in: cluster, within: header.limit)
@@ -137,7 +160,10 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     }
   }
 
-  /// - Parameter limit: The time that is left, except for writes, whose limit counts from their departure.
+  /// Performs the action of a call at its replica, and returns the payload of the reply.
+  ///
+  /// - Parameter limit: The remaining time. Writes ignore it, because their limit counts from the
+  ///   time at which the client sent them.
   private func serve(
     _ call: Call, at replica: RaftServer<Machine>, in cluster: String, within limit: Duration
   ) async throws(ClusterError) -> [UInt8] {
@@ -166,7 +192,7 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
         reply.leader = metrics.effectiveMembership.membership?.member(id)?.address ?? ""
       }
       return reply.bytes
-    // A rest that is held is served without a replica.
+    // `admit` has already served the call if the responses were still held.
     case .rest: throw ClusterError(.outcomeUnknown, "the server no longer holds the response")
     case .query(let name, let isLocal):
       return try await self.query(name, call, at: replica, isLocal ? .local : .linearizable, limit)
@@ -185,13 +211,19 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
 
   // MARK: Writes
 
-  /// Writes those of the commands that pass all checks; one that is rejected fails no other.
+  /// Submits the commands that pass all checks, and returns one result for each of `writes`.
+  ///
+  /// A rejected command does not fail the others.
+  ///
+  /// - Parameter sent: The send time on the server's clock and the key lifetime that the client has
+  ///   assumed, both in nanoseconds.
   private func write(
     _ writes: [ClientBatch.Part], of call: Call, at replica: RaftServer<Machine>,
     _ sent: (at: Int64, keyLifetime: Int64)
   ) async -> [Result<[UInt8], ClusterError>] {
     var results = [Result<[UInt8], ClusterError>](repeating: .success([]), count: writes.count)
-    var (admitted, positions) = ([ClientWrite<Machine.Command>](), [Int]())
+    var admitted: [ClientWrite<Machine.Command>] = []
+    var positions: [Int] = []
     let commands = self.decoding(for: replica) {
       writes.map { write in
         Result { () throws(ClusterError) in
@@ -226,7 +258,7 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
 
   // MARK: Checks
 
-  /// Applies the limits of a client's request to all that the body decodes.
+  /// Runs `body` with the `RequestLimits` for clients, which apply to everything that it decodes.
   func decoding<Value, Failure>(
     for replica: RaftServer<Machine>? = nil, _ body: () throws(Failure) -> Value
   ) throws(Failure) -> Value {
@@ -237,7 +269,7 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     return try RequestLimits.current.withValue(limits) { Result(catching: body) }.get()
   }
 
-  /// Decodes a command or query, which must have no field that this build would ignore.
+  /// Decodes a command or query, and rejects it if it has a field that this build would ignore.
   func decode<Value>(_ payload: PayloadReader, by read: (PayloadReader) throws -> Value)
     throws(ClusterError) -> Value
   {
@@ -257,6 +289,8 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     }
   }
 
+  /// Throws `invalid` unless the application's `clientFilter` and `clientAccessFilter` allow the
+  /// action.
   func checkFilters(_ action: ClientAccess.Action, of call: Call) throws(ClusterError) {
     var text = "connect"
     switch action {

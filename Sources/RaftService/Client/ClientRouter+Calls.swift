@@ -3,29 +3,36 @@ import RaftCluster
 import RaftConcurrency
 import RaftTCPTransport
 
-// Sends single calls. One over frames shares its connection; any other occupies a connection until its response.
+// Sends one call to one server. Calls that travel as frames are multiplexed on a shared connection.
+// Any other call occupies a connection until its response arrives.
 extension ClientRouter {
   /// Sends a call, and returns the payload of the response.
   ///
   /// - Parameters:
-  ///   - attempt: That of a write or a batch; the limit then counts from its start.
-  ///   - timeout: How long to wait for the response, if longer than the limit.
-  ///   - asksHost: Whether a greeting is for the host itself, which then needs no replica of the group.
+  ///   - limit: The time for the call. The server is given slightly less.
+  ///   - overFrames: Whether to use the multiplexed connection, if the transport has one.
+  ///   - attempt: The attempt to which a write or a batch belongs. If it is given, `limit` counts
+  ///     from the start of that attempt.
+  ///   - timeout: How long to wait for the response instead of `limit`. It is ignored if `attempt`
+  ///     is given.
+  ///   - asksHost: Whether a greeting addresses the host itself, which then responds even if it has
+  ///     no replica of the group.
   func send(
     _ action: ClientRequest.Action, _ payload: [UInt8], to address: String, within limit: Duration,
     overFrames: Bool = false, as attempt: ClientOutbox.Attempt? = nil, timeout: Duration? = nil,
     asksHost: Bool = false
   ) async throws(Failure) -> [UInt8] {
     var target = self.target
-    // A greeting tells which cluster is there.
+    // A greeting names no expected cluster, because its purpose is to learn which one is there.
     let known = self.servers.withLock { (id: $0.cluster?.id, generation: $0.cluster?.generation) }
     if action != .greet {
       target.cluster = attempt?.cluster ?? known.id
       target.generation = known.generation
     }
-    // A host responds itself to a client that knows another cluster, and no cluster has the empty ID.
+    // A host responds without a replica if the client knows a different cluster. No cluster has the
+    // empty ID, so that ID forces such a response.
     let knownCluster: String? = asksHost ? "" : known.id
-    // The server gives up first, and so can say that a write had no effect.
+    // The server times out before the client, so it can still report that a write had no effect.
     let own = limit - min(limit / 4, .seconds(1))
     let request = ClientRequest(
       target: target, action: action, nanoseconds: own.nanoseconds, departure: attempt?.departure,
@@ -50,15 +57,17 @@ extension ClientRouter {
     return reply.payload
   }
 
-  /// Whether a group cannot take a connection of its own for a call.
+  /// Returns whether a group's call must use the multiplexed connection instead of its own.
   ///
-  /// The subscriptions of many groups would occupy all of them, and a balancer may give them to hosts without the group.
+  /// This applies to polls, since the subscriptions of many groups would occupy all connections. It
+  /// also applies to a possible load balancer, which may send another connection to a host that
+  /// lacks the group.
   private func needsFrames(_ action: ClientRequest.Action, to address: String) -> Bool {
     self.target.group != nil
       && (action.isPoll || self.servers.withLock { $0.mayBeBalancer(address) })
   }
 
-  /// Sends a call over a connection of its own, within the group's share of these.
+  /// Sends a call over a connection of its own, after waiting for the group's share of connections.
   private func sendAlone(
     _ bytes: [UInt8], of action: ClientRequest.Action, to address: String, within limit: Duration
   ) async throws(Failure) -> [UInt8] {

@@ -3,12 +3,18 @@ import RaftCluster
 import RaftConcurrency
 import RaftTCPTransport
 
-// Finds out whether a server can be reached.
+// Greets servers. A greeting is a handshake that shows that a server responds and which cluster it
+// belongs to. It also reports the members, the server's clock and the features that it supports.
 extension ClientRouter {
-  /// How long a request waits for an address that may exist only inside the servers' network.
+  /// How long a request waits for a learned address that the client has never reached.
+  ///
+  /// Such an address may be routable only inside the servers' own network.
   private static let unprovenLimit = Duration.milliseconds(200)
 
-  /// Greets a server unless it has responded recently; so one that hangs puts no write in doubt.
+  /// Returns a recent session with a server, and greets the server first if there is none.
+  ///
+  /// A server that hangs then fails the greeting, which is harmless, instead of leaving the outcome
+  /// of a write unknown.
   func reach(_ address: String, isForQuery: Bool, within limit: Duration) async throws(Failure)
     -> ServerList.Session
   {
@@ -19,7 +25,7 @@ extension ClientRouter {
     let isUnproven: Bool = self.servers.withLock { $0.isUnproven(address) }
     guard isUnproven else { return try await self.greetTogether(address, within: limit) }
     let (greets, waits) = self.servers.withLock { $0.plan(for: address, at: self.clock.now()) }
-    // The greeting goes on, so that a later round finds a distant server.
+    // The greeting continues in the background, so that a later round can use a distant server.
     let result = greets ? self.greetAside(address) : nil
     if waits {
       let limit = min(limit, Self.unprovenLimit)
@@ -29,11 +35,13 @@ extension ClientRouter {
     throw Failure(cause: .noRoute, error: ClusterError(.unavailable, "\(address) does not respond"))
   }
 
-  /// Shares a greeting with other requests, since a burst of them would overload the server.
+  /// Greets a server, sharing one greeting among concurrent requests so that a burst does not
+  /// overload it.
   private func greetTogether(_ address: String, within limit: Duration) async throws(Failure)
     -> ServerList.Session
   {
-    // Each request that waits has at least the time of the greeting, and none can shorten that.
+    // Only requests with the standard limit share a greeting. Otherwise one request's limit would
+    // shorten or extend the wait of the others.
     guard limit == Self.firstLimit else { return try await self.greet(address, within: limit) }
     let result = await self.greetings.join(address, on: self.clock) {
       do throws(Failure) { return .success(try await self.greet(address, within: limit)) } catch {
@@ -44,13 +52,15 @@ extension ClientRouter {
     throw Failure(cause: .silence, error: ClusterError(.unavailable, "the task was cancelled"))
   }
 
+  /// Starts a greeting in a task of its own, which outlives the request that needed it.
   private func greetAside(_ address: String) -> Promise<Result<ServerList.Session, Failure>> {
     let result = Promise<Result<ServerList.Session, Failure>>()
     Task(executorPreference: self.clock.taskExecutor) {
       do throws(Failure) {
         result.fulfill(.success(try await self.greet(address, within: Self.firstLimit)))
       } catch {
-        // Whoever else has that address must not speak for the cluster.
+        // A learned address may belong to an unrelated server in the client's network. Its
+        // rejection must not count as a rejection by the cluster.
         let isStranger = error.cause == .rejection || error.cause == .final
         result.fulfill(.failure(isStranger ? Failure(cause: .noRoute, error: error.error) : error))
       }
@@ -58,6 +68,7 @@ extension ClientRouter {
     return result
   }
 
+  /// Sends a greeting and decodes the response, without checking or storing the session.
   private func requestGreeting(_ address: String, within limit: Duration, asksHost: Bool = false)
     async throws(Failure)
     -> ServerList.Session
@@ -77,15 +88,21 @@ extension ClientRouter {
     return ServerList.Session(greeting: greeting, receivedAt: self.clock.now())
   }
 
-  /// Tells the other groups whether a host responds, which it does in time unless the group's replica is still starting.
+  /// Records in the shared server list whether a host has responded, for the benefit of other
+  /// groups.
+  ///
+  /// A working host responds to a greeting in time, unless the group's replica is still starting.
   private func noteGreeting(of address: String, isSilent: Bool, within limit: Duration) {
     guard self.target.group != nil else { return }
     guard isSilent else { return self.servers.withLock { $0.noteResponse(of: address) } }
-    // A caller that gives up early shows nothing about the host.
+    // A short limit or a cancellation is no evidence that the host hangs.
     guard limit >= Self.firstLimit, !Task.isCancelled else { return }
     self.servers.withLock { $0.noteSilence(of: address) }
   }
 
+  /// Greets a server, and stores the session and the member list that it reports.
+  ///
+  /// - Throws: A `Failure` if the greeting fails, or if the server belongs to another cluster.
   func greet(_ address: String, within limit: Duration) async throws(Failure)
     -> ServerList.Session
   {
@@ -101,10 +118,11 @@ extension ClientRouter {
     return session
   }
 
-  /// Asks a server for the members, unless a request has just done so.
+  /// Refreshes the member list from the first server that responds, unless a request did so
+  /// recently.
   ///
-  /// The greeting begins no session. A request greets a server itself, so that one which has hung since puts no write in
-  /// doubt.
+  /// This greeting starts no session. The next request must greet the server itself, so that a
+  /// server that has hung in the meantime cannot leave the outcome of a write unknown.
   func askForMembers() async {
     self.followServers()
     let known: [String] = self.route.withLock { $0.addresses }
@@ -112,7 +130,8 @@ extension ClientRouter {
       $0.addressesToAsk(among: known, at: self.clock.now())
     }
     for address in addresses where !Task.isCancelled {
-      // The group may have been removed, and the client's other groups still need the hosts.
+      // Address the host itself: this router's group may have been removed, and the client's other
+      // groups still need the list of hosts.
       let session: ServerList.Session? = try? await self.requestGreeting(
         address, within: Self.firstLimit, asksHost: self.target.group != nil)
       guard let session else { continue }
@@ -120,7 +139,7 @@ extension ClientRouter {
     }
   }
 
-  /// Greets the leader beside the writes, which go there only once it has responded.
+  /// Greets a reported leader in the background, and routes writes to it once it has responded.
   func probe(leader address: String) {
     guard self.route.withLock({ $0.shouldProbe(address, at: self.clock.now()) }) else { return }
     Task(executorPreference: self.clock.taskExecutor) {

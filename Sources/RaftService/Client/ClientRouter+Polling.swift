@@ -3,24 +3,30 @@ import RaftCluster
 import RaftConcurrency
 
 extension ClientRouter {
-  /// Subscriptions that have caught up are at one position, and so share a request.
+  /// The key under which subscriptions share a long poll.
+  ///
+  /// Subscriptions that have caught up are all at one position, so one request serves them all.
   struct Poll: Hashable {
     let position: EventPosition
-    /// One of a few durations, and no longer than the limits of these subscriptions.
+    /// The subscription's limit, rounded down to 64 s divided by a power of two, so that similar
+    /// limits give equal keys.
     let limit: Duration
 
     init(after position: EventPosition, within limit: Duration?) {
       var own = Duration.seconds(64)
       while own > max(limit ?? own, .milliseconds(1)) { own /= 2 }
-      (self.position, self.limit) = (position, own)
+      self.position = position
+      self.limit = own
     }
   }
 
-  /// Returns the bytes of the next events; none if there are none yet, or the task is cancelled.
+  /// Waits for the events after `position`, and returns them encoded.
+  ///
+  /// The result is empty if the poll ended without new events, or if the task was cancelled.
   ///
   /// - Parameters:
-  ///   - limit: After how long without a working server it throws.
-  ///   - closing: Ends this subscription, but not the request that others share.
+  ///   - limit: How long to go without a working server before throwing, or `nil` to wait forever.
+  ///   - closing: Ends this subscription when it is fulfilled. The shared request continues.
   func poll(after position: EventPosition, within limit: Duration?, until closing: Promise<Void>?)
     async throws(ClusterError) -> [UInt8]
   {
@@ -46,8 +52,9 @@ extension ClientRouter {
       guard closing?.current == nil else { throw .clientClosed }
       do { if let result { return try result.get() } } catch {
         guard error.isTransient, !self.shared.isClosed else { throw error }
-        // A server that works must respond within the rest of the time.
-        (failure, poll) = (error, Poll(after: position, within: deadline?.remaining))
+        // Shorten the next poll, so that a working server responds before the deadline.
+        failure = error
+        poll = Poll(after: position, within: deadline?.remaining)
       }
     }
     throw failure

@@ -3,13 +3,18 @@ import RaftCluster
 import RaftConcurrency
 import RaftTCPTransport
 
-// Sends queries. A query first joins a batch; see `QueryBatch`. If the batch fails, or leaves it without a result,
-// the query gets calls of its own, each of which takes a connection.
+// Sends queries. A query first joins a batch; see `QueryBatch`. If the batch fails or returns no
+// result for it, the query is retried in individual calls, each of which may occupy a connection.
 extension ClientRouter {
-  /// Further queries get calls of their own, so that batches do not pile up at a server that hangs.
+  /// The number of pending batches at which further queries use individual calls instead.
+  ///
+  /// This keeps batches from piling up at a server that hangs.
   private static let pendingQueryBatchesMax: Int = 16
 
-  /// Makes an attempt; `nil` if the query has no result, and needs a call of its own.
+  /// Makes one attempt at a query, in a batch the first time and in an individual call afterwards.
+  ///
+  /// - Returns: The encoded result, or `nil` if the query could not join a batch or the batch has
+  ///   no result for it. The caller then retries it.
   func attempt(
     query name: String, isLocal: Bool, _ request: inout Request, at address: String,
     _ session: ServerList.Session, within limit: Duration
@@ -43,7 +48,9 @@ extension ClientRouter {
     return held.isEmpty ? nil : held
   }
 
-  /// Waits until a query may make calls of its own; the caller releases the request's permits.
+  /// Waits for the permits that a query needs for individual calls, and stores them in the request.
+  ///
+  /// The caller must release `request.permits` when the request ends.
   func acquireConnection(for request: inout Request, isLocal: Bool) async throws(ClusterError) {
     let deadline: Deadline = request.deadline
     for permits in isLocal ? [self.queryCalls] : [self.confirmedQueryCalls, self.queryCalls] {
@@ -61,6 +68,7 @@ extension ClientRouter {
     }
   }
 
+  /// Sends a batch of queries, and returns the results that the reply contains.
   private func send(queries batch: ClientBatch, isLocal: Bool, _ attempt: ClientOutbox.Attempt)
     async -> ClientOutbox.Outcome
   {
@@ -73,23 +81,28 @@ extension ClientRouter {
       let token: UInt64? = reply.rest == 0 ? nil : reply.rest
       return .success(ClientOutbox.Results(first: reply.results, token: token))
     } catch {
-      // The server may have returned to an older release, so only its own call shows that a query is rejected.
+      // The server may have been rolled back to a release without query batches. Return no results,
+      // so that each query finds out in its own call whether it is rejected.
       let isRejected: Bool = error.cause == .rejection || error.cause == .final
       return isRejected ? .success(ClientOutbox.Results(first: [])) : .failure(error)
     }
   }
 
-  /// Makes a call for one query, and waits for as long as its server responds to greetings.
+  /// Sends an individual call for a query, and waits as long as the server responds to greetings.
+  ///
+  /// A slow query and a hung server look alike to the client. Periodic greetings tell them apart,
+  /// so that a slow query can run until `deadline` while a hung server is left early.
   private func call(
     _ action: ClientRequest.Action, _ payload: [UInt8], at address: String,
     _ session: ServerList.Session, within limit: Duration, until deadline: Deadline
   ) async throws(Failure) -> [UInt8] {
     let timeout: Duration = deadline.remaining
-    // Behind a balancer, only one connection keeps the query and the greetings at one server.
+    // Behind a load balancer, the query and the greetings reach the same server only if they share
+    // a connection.
     let isDirect = session.greeting.servers.contains(address)
     let isPinned = !isDirect && self.shared.transport != nil
     let run = isDirect || isPinned ? session.greeting.run : nil
-    // A server that hangs then costs the time of one attempt.
+    // With this interval, a hung server is detected in about the time of one attempt.
     let pause = Self.firstLimit / 2
     let result = await withTaskGroup(of: Result<[UInt8], Failure>.self) { group in
       group.addTask {
@@ -102,7 +115,7 @@ extension ClientRouter {
         }
       }
       group.addTask {
-        // On one connection, a greeting waits behind a long result.
+        // On a shared connection, a greeting may have to wait until a long result has been sent.
         let greetingLimit =
           isPinned ? max(Self.firstLimit, limit * 2) : min(max(limit / 2, pause), Self.firstLimit)
         repeat {
@@ -116,6 +129,10 @@ extension ClientRouter {
     return try result?.get() ?? []
   }
 
+  /// Returns whether a server still responds to a greeting, even if only with an error.
+  ///
+  /// - Parameter run: The identifier of the server's process start. If it is given, a greeting from
+  ///   a restarted or different server counts as no response.
   private func responds(_ address: String, as run: UInt64?, within limit: Duration) async -> Bool {
     guard !Task.isCancelled else { return false }
     do {

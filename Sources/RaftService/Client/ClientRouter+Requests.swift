@@ -4,9 +4,11 @@ import RaftConcurrency
 import RaftPlatform
 
 extension ClientRouter {
-  /// A printable key of 90 random bits, short enough to need no memory of its own.
+  /// Returns a printable idempotency key with 90 random bits.
   ///
-  /// A counter, or random bytes that were fetched ahead, would give equal keys in the clones of a process.
+  /// Its 15 bytes fit into a string's inline storage, so it needs no allocation. The bytes come
+  /// from the system at each call: a counter or prefetched random bytes would give equal keys in
+  /// clones of a process.
   static func makeKey() -> String {
     let length = 15
     return String(unsafeUninitializedCapacity: length) { text in
@@ -18,40 +20,56 @@ extension ClientRouter {
     }
   }
 
-  /// A job, and what its attempts have shown.
+  /// The state of one request across all of its attempts.
   struct Request {
     let job: Job
     let payload: [UInt8]
     let deadline: Deadline
+    /// Tracks whether a write may have taken effect, and for how long a retry is safe.
     var window = RetryWindow()
+    /// The last rejection by a server, except that a witness does not replace an earlier one.
     var rejection: ClusterError?
+    /// The last transient error.
     private var lastResponse: ClusterError?
+    /// The error of the last server that did not respond, or else the first redirect or routing
+    /// failure.
     private var lastSilence: ClusterError?
+    /// The error of the last write attempt whose outcome is unknown.
     var lastDoubt: ClusterError?
+    /// When the cluster first reported full disks to this request.
     private var fullSince: Instant?
+    /// The time limit of the next attempt.
     private var attemptLimit = ClientRouter.firstLimit
 
+    /// The idempotency key for all attempts of a write whose caller gave none.
     var generatedKey: String?
-    /// Whether its further attempts join no batch.
+    /// Whether further attempts use individual calls instead of batches.
     var needsOwnCall = false
-    /// What a query holds while it makes calls of its own.
+    /// The permits that a query holds while it makes individual calls.
     var permits: [Permits] = []
-    /// The cluster of the write's attempts that are in doubt.
+    /// The ID of the cluster to which the write was last sent.
+    ///
+    /// It must not change while the outcome of an attempt is unknown.
     var cluster: String?
-    /// Kept when the group's client that has made the request is closed.
+    /// Fulfilled when the group client that made this request is closed.
     var closing: Promise<Void>?
 
     init(_ job: Job, _ payload: [UInt8], until deadline: Deadline) {
-      (self.job, self.payload, self.deadline) = (job, payload, deadline)
+      self.job = job
+      self.payload = payload
+      self.deadline = deadline
       if case .read(.events) = job { self.attemptLimit = ClientRouter.firstPollLimit }
       guard case let seconds = payload.count >> 17, seconds > 0 else { return }
-      // It has time to travel at 1 Mbit/s, but must leave some for another server.
+      // Allow time to send a large payload at 1 Mbit/s, but leave time to try another server.
       let travel = min(.seconds(min(seconds + 1, 30)), deadline.remaining * 2 / 5)
       self.attemptLimit += travel
     }
 
+    /// Returns the time limit for an attempt that starts at `now`, capped by the deadline.
     func limit(at now: Instant) -> Duration { min(self.attemptLimit, self.deadline.end - now) }
 
+    /// Records a failed attempt that took `time`, and raises the limit if it may have been too
+    /// short.
     mutating func note(_ failure: Failure, after time: Duration) {
       switch failure.cause {
       case .silence: self.lastSilence = failure.error
@@ -65,18 +83,22 @@ extension ClientRouter {
         if !isLate || self.lastResponse == nil { self.lastResponse = failure.error }
       case .redirection, .final, .noRoute: self.lastSilence = self.lastSilence ?? failure.error
       }
-      // The query is slow and not the server, so short attempts would only use up its time.
+      // The query is slow, not the server, so more short attempts would only waste the deadline.
       if failure.error.cause == .slowQuery {
         self.attemptLimit = ClientRequest.limitMax
       }
       guard time >= self.attemptLimit / 2 else { return }
-      // A subscription can outlast a long failure, and must still notice a server that hangs.
+      // Cap the limit of polls, so that they still detect a hung server after a long outage.
       let most: Duration =
         if case .read(.events) = self.job { .seconds(16) } else { ClientRequest.limitMax }
       self.attemptLimit = min(self.attemptLimit * 2, most)
     }
 
-    /// Whether the disks have been full for longer than a leader needs to purge its log, or to hand over.
+    /// Records a `storageFull` error, and returns whether the request should give up because of it.
+    ///
+    /// The request retries for one second, in which a leader can purge its log or transfer its
+    /// leadership. It does not give up if only the responding server's disk is full, or if an
+    /// earlier attempt may have taken effect.
     mutating func staysFull(after error: ClusterError, at now: Instant) -> Bool {
       guard error.kind == .storageFull, error.cause != .ownDisk, !self.window.isInDoubt else {
         return false
@@ -85,11 +107,12 @@ extension ClientRouter {
       return self.fullSince.map { $0 + .seconds(1) <= now } == true
     }
 
-    /// The error at the deadline.
+    /// The error to throw at the deadline, built from the most informative failure so far.
     var timeout: ClusterError {
       let last = self.lastResponse ?? self.rejection ?? self.lastSilence
       var text = last?.message.trimmingPrefix("timeout: ") ?? "no time is left"
-      // These servers speak neither for the silent ones, nor for others behind the same balancer.
+      // An error from a witness or from another cluster says nothing about the servers that did not
+      // respond, or about other servers behind the same load balancer.
       let isBystander = last?.cause == .witness || last?.cause == .otherCluster
       if isBystander, let silence = self.lastSilence {
         text = "\(silence.message.trimmingPrefix("timeout: ")); \(text)"
@@ -99,7 +122,8 @@ extension ClientRouter {
       return ClusterError(kind, "timeout: \(text)")
     }
 
-    /// The error for the caller, which accounts for the earlier attempts.
+    /// Returns the error for the caller, which is `outcomeUnknown` if only an earlier attempt may
+    /// have taken effect.
     func explained(_ error: ClusterError) -> ClusterError {
       guard self.window.isInDoubt, !error.mayHaveTakenEffect else { return error }
       return ClusterError(.outcomeUnknown, error.message)
@@ -108,7 +132,7 @@ extension ClientRouter {
 }
 
 extension ClientRouter.Failure {
-  /// The error that a server has responded with.
+  /// Classifies an error with which a server has responded.
   init(_ error: ClusterError, from address: String) {
     let cause: Cause =
       switch error.kind {
@@ -124,9 +148,11 @@ extension ClientRouter.Failure {
       isHarmless: !error.mayHaveTakenEffect)
   }
 
+  /// Classifies an error of the transport as silence or as a rejection.
   init(_ error: TransportError, at address: String) {
     let failure = ClusterError(error, "\(address): \(error)")
-    var (kind, text) = (failure.mayHaveTakenEffect ? .unavailable : failure.kind, failure.message)
+    var kind = failure.mayHaveTakenEffect ? .unavailable : failure.kind
+    var text = failure.message
     switch error {
     case .unsupported(let what):
       text = "\(address) does not accept \(what.prefix { $0 != ";" })"
@@ -147,6 +173,8 @@ extension ClientRouter.Failure {
 extension ClusterError {
   static let clientClosed = ClusterError(.unavailable, "the client is closed")
 
+  /// The error for a request whose view of the server is stale, so that the client must greet it
+  /// again.
   static let tooLate = ClusterError(
     .unavailable, "the request came too late, or the server has restarted", cause: .tooLate)
 

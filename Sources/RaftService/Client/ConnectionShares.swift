@@ -1,23 +1,33 @@
 import RaftConcurrency
 
-/// Divides a client's connections to each server among its groups, for the calls that occupy one each.
+/// Divides a client's connections to each server fairly among its groups.
 ///
-/// In the order of arrival, the slow queries of one group would take all connections. So a group that has one gets a
-/// further one only while more than half are free, and a free one goes to the waiting group that has the fewest. A group
-/// without a connection thus waits only if more groups than half of the connections have one.
+/// This concerns calls that occupy a whole connection. If they were served in order of arrival, the
+/// slow queries of one group could take all connections. Instead, a group that already has a
+/// connection gets another only while more than half are free, and a released connection goes to
+/// the waiting group that has the fewest.
+///
+/// The upper half is thus reserved for each group's first connection: a group without one waits
+/// only if more groups than half the number of connections already have one.
 final class ConnectionShares: Sendable {
-  /// Who has a share.
+  /// The unit among which connections are divided.
   struct Holder: Hashable {
     let group: String?
-    /// Local queries have a share of their own, since the other calls of their group may wait for a majority.
+    /// Whether the calls are local queries.
+    ///
+    /// They have a share of their own, since their group's other calls may be waiting for a
+    /// majority.
     let isLocal: Bool
   }
 
   private struct Waiter {
+    /// The position in the order of arrival.
     let number: Int
+    /// Fulfilled when the waiter is granted a connection.
     let turn: Promise<Void>
   }
 
+  /// The connections in use and the waiting calls for one address.
   private struct Server {
     var count: Int = 0
     var counts: [Holder: Int] = [:]
@@ -34,7 +44,7 @@ final class ConnectionShares: Sendable {
       self.count += change
     }
 
-    /// Removes a waiter; `false` if it has had its turn.
+    /// Removes a waiter, and returns `false` if it was already granted a connection.
     mutating func remove(_ turn: Promise<Void>, of holder: Holder) -> Bool {
       guard let index = self.waiters[holder]?.firstIndex(where: { $0.turn === turn }) else {
         return false
@@ -44,7 +54,7 @@ final class ConnectionShares: Sendable {
       return true
     }
 
-    /// Gives a connection to the next waiter that may have one, and returns its turn.
+    /// Grants a connection to the next eligible waiter, and returns the promise that wakes it.
     mutating func grantNext(of countMax: Int) -> Promise<Void>? {
       let next: (key: Holder, value: [Waiter])? = self.waiters.min {
         (self.counts[$0.key] ?? 0, $0.value[0].number)
@@ -62,12 +72,16 @@ final class ConnectionShares: Sendable {
   private let countMax: Int
   private let servers: Guarded<[String: Server]> = Guarded([:])
 
-  /// - Parameter countMax: The transport's connections to one server; at least 2.
+  /// Creates a scheduler with no connections in use.
+  ///
+  /// - Parameter countMax: The transport's limit of connections to one server, at least 2.
   init(countMax: Int = 64) { self.countMax = countMax }
 
-  /// Waits for a connection, which the caller must release; `false` if the wait has ended without one.
+  /// Waits for a connection, and returns whether one was granted.
   ///
-  /// - Parameter wait: Waits for the turn, and returns `nil` if it gives up.
+  /// The caller must release a granted connection.
+  ///
+  /// - Parameter wait: Waits for the promise, and returns `nil` on a timeout or cancellation.
   func acquire(at address: String, for holder: Holder, wait: (Promise<Void>) async -> Void?) async
     -> Bool
   {
@@ -83,13 +97,14 @@ final class ConnectionShares: Sendable {
     }
     if isGranted { return true }
     if await wait(turn) != nil { return true }
-    // The turn came together with the end of the wait.
+    // If a connection was granted just as the wait ended, pass it on.
     if !self.update(address, { $0.remove(turn, of: holder) }) {
       self.release(at: address, for: holder)
     }
     return false
   }
 
+  /// Returns a connection, and grants it to a waiter if one is eligible.
   func release(at address: String, for holder: Holder) {
     let turn: Promise<Void>? = self.update(address) { server in
       server.add(-1, to: holder)
@@ -98,7 +113,7 @@ final class ConnectionShares: Sendable {
     turn?.fulfill(())
   }
 
-  /// Changes the state of a server, which is kept only while a call has one of its connections.
+  /// Changes the state for an address, and discards that state once no connection is in use.
   private func update<Value>(_ address: String, _ change: (inout Server) -> Value) -> Value {
     self.servers.withLock { servers in
       var server: Server = servers.removeValue(forKey: address) ?? Server()

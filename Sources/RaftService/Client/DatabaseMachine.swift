@@ -1,13 +1,14 @@
 package import RaftCluster
 
-/// A machine whose queries run beside its commands, and not on the machine itself.
+/// A state machine whose queries run on a database, concurrently with its commands.
 ///
-/// Each function gets a `RaftServer` of this machine.
+/// It lets `ClientFrontend` serve SQLite machines without importing their module. The `server`
+/// argument of each function is a `RaftServer` of the conforming machine.
 package protocol DatabaseMachine: SendableMetatype {
-  /// The application that lists its queries.
+  /// The application that lists the machine's queries, if there is one.
   static var queryApplication: (any RaftApplication.Type)? { get }
 
-  /// Waits until the server can bound what a client's command costs.
+  /// Waits until the server can limit the work of a client's command.
   static func prepareForCommand(at server: AnyObject, within limit: Duration)
     async throws(ClusterError)
 
@@ -17,11 +18,11 @@ package protocol DatabaseMachine: SendableMetatype {
     within limit: Duration
   ) async throws(ClusterError) -> [UInt8]
 
-  /// Runs the queries of a batch on the database as it is, and ends the batch.
+  /// Runs the queries of a batch on the local database, without a read barrier, and ends the batch.
   ///
-  /// The results that precede the batch's reply count only if the database ``isIntact(at:)`` afterwards.
+  /// The results in the batch's reply are valid only if ``isIntact(at:)`` is true afterwards.
   static func run(_ batch: QueryBatch, at server: AnyObject, within limit: Duration) async
 
-  /// Whether the queries so far have read the right pages.
+  /// Returns whether the pages that queries have read so far were free of corruption.
   static func isIntact(at server: AnyObject) -> Bool
 }

@@ -1,10 +1,13 @@
 import RaftConcurrency
 
-/// The routers of the groups that a client has used lately.
+/// A bounded cache of the routers for the groups that a client has used recently.
 ///
-/// Tenants come and go, and the client is not told. So the routers are kept in two generations: when the newer one is
-/// full, the older one is dropped. A request that still has a dropped router goes on with it, and the next one only
-/// has to find its group again.
+/// The client is not notified when a group is removed, so the cache must evict by itself. It
+/// approximates LRU with two generations: a router that is used moves to the newer generation, and
+/// when that is full, the older one is dropped.
+///
+/// Eviction is harmless. A request in progress keeps its router, and the next request only has to
+/// locate the group again.
 final class GroupRouters: Sendable {
   private struct Generations {
     var newer: [String: ClientRouter] = [:]
@@ -16,13 +19,17 @@ final class GroupRouters: Sendable {
   private let generationSize: Int
   private let generations: Guarded<Generations> = Guarded(Generations())
 
-  /// - Parameter generationSize: The routers of at least so many groups are kept, and of at most twice as many.
+  /// Creates an empty cache.
+  ///
+  /// - Parameter generationSize: The minimum number of recently used routers to keep. The cache
+  ///   holds at most twice as many.
   init(_ target: ClientRequest.Target, _ shared: ClientResources, generationSize: Int = 4096) {
     self.target = target
     self.shared = shared
     self.generationSize = generationSize
   }
 
+  /// Returns the cached router for a group, or creates one.
   func router(of group: String) -> ClientRouter {
     if let router = self.generations.withLock({ $0.newer[group] }) { return router }
     self.shared.noteGroup()
@@ -30,7 +37,7 @@ final class GroupRouters: Sendable {
     target.group = group
     let new = ClientRouter(target, self.shared)
     var dropped: [String: ClientRouter] = [:]
-    // The connections of the dropped routers are closed outside the lock.
+    // Release the dropped routers outside the lock, since that may close their connections.
     defer { extendLifetime(dropped) }
     return self.generations.withLock { generations in
       if let router = generations.newer[group] { return router }

@@ -2,22 +2,30 @@ import Raft
 import RaftCluster
 import RaftConcurrency
 
-/// Cuts the results of a batch into replies, and holds the rest until the client fetches it.
+/// Holds results that were left out of the reply to a batch, until the client fetches them.
 ///
-/// One long reply would stop the thread of the sockets, and could not arrive within one attempt. It also
-/// holds the result of a query that the reply to its ``QueryBatch`` has left out. On SQLite, that
-/// query is stopped if its caller gives up, or does not ask for it, since it may occupy one of the few threads for queries.
+/// The responses to a batch of writes can be large. A single reply with all of them would block the
+/// socket thread, and might not arrive within one attempt. They are therefore split into several
+/// replies, each with a token for the rest. Likewise, a ``QueryBatch`` replies without the result
+/// of a slow or large query, which is then held here.
+///
+/// A token can be used once, and expires after ten seconds. On SQLite, a held query is stopped if
+/// its caller gives up or does not ask for it within a second, since it may occupy one of the few
+/// query threads.
 final class HeldResponses: Sendable {
   typealias Results = ArraySlice<Result<[UInt8], ClusterError>>
 
   private enum Content {
+    /// The remaining responses to a batch of writes, and their total size.
     case writes(Results, byteCount: Int)
-    /// The query may still be running in the task.
+    /// The outcome of a query that may still be running, and the task to cancel in order to stop
+    /// it.
     case query(Promise<QueryBatch.Outcome>, Task<Void, Never>?)
   }
 
+  /// One held item.
   private struct Rest {
-    /// Another client cannot guess it.
+    /// The key for fetching the item, which is random so that other clients cannot guess it.
     let token = UInt64.random(in: 1 ... .max)
     let content: Content
     let since: Instant
@@ -29,7 +37,7 @@ final class HeldResponses: Sendable {
       }
     }
 
-    /// Whether it is a query that runs, and can be stopped.
+    /// Whether this is a query that is still running and can be stopped.
     var isStoppable: Bool {
       guard case .query(let outcome, .some) = self.content else { return false }
       return outcome.current == nil
@@ -42,33 +50,40 @@ final class HeldResponses: Sendable {
 
   /// The most bytes of responses in a reply, unless it has only one.
   static let replyBytesMax = 512 << 10
-  /// How long a rest is kept for its client, which after that retries under the same key.
+  /// How long an item is held.
+  ///
+  /// A client that comes later must retry its write with the same idempotency key.
   private static let lifetime = Duration.seconds(10)
-  /// A client that still wants a rest asks for it within this time.
+  /// The time within which a client is expected to ask for an item that it still wants.
   private static let fetchTime = Duration.seconds(1)
 
   private let bytesMax: Int
-  /// The oldest comes first.
+  /// The held items, oldest first.
   private let rests = Guarded<[Rest]>([])
 
-  /// - Parameter bytesMax: Beyond it, the oldest rests are dropped, unless they are being fetched.
+  /// Creates an empty store.
+  ///
+  /// - Parameter bytesMax: The size above which the oldest items are dropped. Items that are
+  ///   younger than `fetchTime` are kept regardless.
   init(bytesMax: Int = 512 << 20) { self.bytesMax = bytesMax }
 
-  /// Returns the first results, and holds the others.
+  /// Returns a reply with as many results as fit, and holds the others under the reply's token.
   func reply(with results: Results, on clock: any NodeClock) -> ClientBatch.Reply {
     let sizes = results.map(\.byteCount)
-    var (count, size) = (0, 0)
+    var count = 0
+    var size = 0
     while count < sizes.count, count == 0 || size + sizes[count] <= Self.replyBytesMax {
-      (count, size) = (count + 1, size + sizes[count])
+      size += sizes[count]
+      count += 1
     }
     guard count < sizes.count else { return ClientBatch.Reply(results: Array(results)) }
-    // A copy, since a slice would keep the responses that are sent.
+    // Copy the remainder, since a slice would keep the sent responses in memory too.
     let rest = Results(Array(results.dropFirst(count)))
     let token: UInt64 = self.hold(.writes(rest, byteCount: sizes.reduce(-size, +)), on: clock)
     return ClientBatch.Reply(rest: token, results: Array(results.prefix(count)))
   }
 
-  /// Holds the outcome of a query that runs in this task, and returns its token.
+  /// Holds the outcome of a query that runs in `task`, and returns the token for fetching it.
   func hold(
     _ outcome: Promise<QueryBatch.Outcome>, of task: Task<Void, Never>?, on clock: any NodeClock
   ) -> UInt64 {
@@ -81,13 +96,17 @@ final class HeldResponses: Sendable {
     return results
   }
 
-  /// Removes the outcome of a query, and waits for it; `nil` if it is no longer held, or the wait is cancelled.
+  /// Removes a held query and waits for its outcome.
+  ///
+  /// Returns `nil` if the query is no longer held, or if the wait is cancelled, which also stops
+  /// the query.
   func takeResult(_ token: UInt64) async -> QueryBatch.Outcome? {
     guard case .query(let outcome, let task)? = self.remove(token) else { return nil }
     defer { task?.cancel() }
     return await outcome.value()
   }
 
+  /// Stores an item, evicts old ones to make room, and schedules the item's expiry.
   private func hold(_ content: Content, on clock: any NodeClock) -> UInt64 {
     let rest = Rest(content: content, since: clock.now())
     self.rests.withLock { rests in
@@ -109,7 +128,9 @@ final class HeldResponses: Sendable {
     return rest.token
   }
 
-  /// Stops a query that nobody has asked for; a caller that comes later runs it again.
+  /// Stops and removes a running query that nobody has asked for.
+  ///
+  /// A client that asks later finds no result, and sends the query again.
   private func stopIfRunning(_ token: UInt64) {
     let running: Rest? = self.rests.withLock { rests in
       rests.firstIndex { $0.token == token && $0.isStoppable }.map { rests.remove(at: $0) }

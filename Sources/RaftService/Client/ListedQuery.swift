@@ -5,16 +5,19 @@ package import RaftCluster
 package struct ListedQuery: Sendable {
   package let operation: any RaftOperation
   let entry: ListedOperation
-  /// Whether its result is decoded once, so that the error can name a type that cannot read what it writes.
+  /// Whether the encoded result is decoded again as a check, so that an error can name a type that
+  /// cannot decode its own encoding.
   ///
-  /// That takes as long as encoding it. A batch leaves it out, since a client repeats a query in a call of its own
-  /// if it cannot decode the result.
+  /// The check takes as long as the encoding. Batches skip it, because a client that cannot decode
+  /// a result repeats the query in an individual call.
   let readsResultBack: Bool
 
-  /// The name under which it is measured.
+  /// The name under which the query appears in call metrics.
   package var callName: CallName { self.entry.callName }
 
-  /// The result as the client gets it; the types must be those of the operation.
+  /// Encodes the query's result for the client.
+  ///
+  /// The response and error types must be those of `operation`.
   package func bytes<Response: Sendable>(of result: Result<Response, some Error>)
     throws(ClusterError) -> [UInt8]
   {
@@ -29,7 +32,7 @@ package struct ListedQuery: Sendable {
     }
   }
 
-  /// The error if the operation is listed, but is no query of this machine.
+  /// Returns the error for an operation that is listed, but is not a query of `machine`.
   package func unknown(to machine: Any.Type) -> ClusterError {
     .unknownQuery(self.entry.name, of: machine)
   }

@@ -2,21 +2,28 @@ import Raft
 import RaftCluster
 import RaftConcurrency
 
-/// What clients can do with a type of machine; it is found out once, since casts are slow.
+/// Adapts a type of state machine to the requests of clients.
+///
+/// Queries run differently on a state in memory and on a database, and only some machines have
+/// operations. Finding that out takes dynamic casts, which are slow, so the initializer does them
+/// once.
 struct MachineCapabilities<Machine: StateMachine>: Sendable {
+  /// The name of the machine's type, which a client's request must match.
   let name = "\(Machine.self)"
-  /// Whether the machine is durable, but no database whose commands can wait until only the leader runs them.
+  /// Whether the machine is durable but not a `DatabaseMachine`, such as a wrapper around one.
+  ///
+  /// Its commands cannot be held back until only the leader runs them.
   let wrapsDatabase: Bool
-  /// What the filters see of a command.
+  /// Returns the value that client filters see: the operation in a command, or else the command
+  /// itself.
   let operation: @Sendable (Machine.Command) -> any Sendable
   private let database: (any DatabaseMachine.Type)?
   /// The application that lists the queries.
   private let application: (any RaftApplication.Type)?
 
   init() {
-    let (database, command) = (
-      Machine.self as? any DatabaseMachine.Type, Machine.Command.self as? any OperationCommand.Type
-    )
+    let database = Machine.self as? any DatabaseMachine.Type
+    let command = Machine.Command.self as? any OperationCommand.Type
     self.database = database
     self.wrapsDatabase = Machine.self is any DurableStateMachine.Type && database == nil
     if let command {
@@ -34,7 +41,10 @@ struct MachineCapabilities<Machine: StateMachine>: Sendable {
       ?? Machine.self as? any RaftApplication.Type
   }
 
-  /// Waits until the replica can bound what a client's command costs, and throws if it cannot respond.
+  /// Waits until the replica can limit the work of a client's command.
+  ///
+  /// - Throws: `invalid` if the machine's response cannot be encoded for a client, or the error of
+  ///   the wait.
   func prepareForCommands(at replica: RaftServer<Machine>, within limit: Duration)
     async throws(ClusterError)
   {
@@ -47,6 +57,7 @@ struct MachineCapabilities<Machine: StateMachine>: Sendable {
     try await database.prepareForCommand(at: replica, within: limit)
   }
 
+  /// Looks up a query by name in the application's `operations`.
   func entry(ofQuery name: String) throws(ClusterError) -> ListedOperation {
     guard let entry = self.application?.operation(named: name) else {
       throw .unknownQuery(name, of: Machine.self)
@@ -67,7 +78,7 @@ struct MachineCapabilities<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// Runs queries as a ``QueryBatch``, and returns what its reply has.
+  /// Runs queries as a ``QueryBatch``, and returns the results that are ready for its reply.
   func run(
     _ queries: [ListedQuery], at replica: RaftServer<Machine>, _ consistency: ReadConsistency,
     _ limit: Duration
@@ -75,9 +86,11 @@ struct MachineCapabilities<Machine: StateMachine>: Sendable {
     guard !queries.isEmpty else { return QueryBatch.Results() }
     let clock: any NodeClock = replica.node.clock
     let deadline: Deadline = clock.deadline(in: limit)
-    // A replica's state only moves forward, so after this its local reads are as current as wanted.
+    // One read barrier serves the whole batch. A replica's state only moves forward, so all later
+    // local reads have the requested consistency.
     try await replica.reach(consistency, within: limit)
-    // Under a test's clock, queries in memory take no time, and real time would make the run irreproducible.
+    // Under a test's clock, queries in memory take no time, and real time would make the run
+    // irreproducible.
     let isTimed: Bool = self.database != nil || clock.executing == nil
     let batch = QueryBatch(queries, timeSlice: isTimed ? QueryBatch.timeSlice : nil)
     // The last query may outlast this call.
@@ -93,7 +106,8 @@ struct MachineCapabilities<Machine: StateMachine>: Sendable {
     }
     var results: QueryBatch.Results = try await batch.results.wait().get()
     results.task = stoppable
-    // In calls of their own, the queries report what is wrong with the database.
+    // If the database is corrupt, discard the results. The client repeats the queries in individual
+    // calls, which report the error.
     return self.database?.isIntact(at: replica) == false ? QueryBatch.Results() : results
   }
 }
@@ -102,7 +116,9 @@ struct MachineCapabilities<Machine: StateMachine>: Sendable {
 private protocol OperationCommand {
   static var application: any RaftApplication.Type { get }
 
-  /// Returns the function that takes the operation out of a command, whose type must be this one.
+  /// Returns a function that extracts the operation from a command.
+  ///
+  /// `Command` must be the conforming type.
   static func unwrapping<Command>(_: Command.Type) -> @Sendable (Command) -> any Sendable
 }
 

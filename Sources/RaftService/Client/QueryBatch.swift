@@ -2,26 +2,29 @@ package import RaftCluster
 import RaftCollections
 import RaftConcurrency
 
-/// Concurrent queries of one client, which share a call, a confirmation and a reply.
+/// Concurrent queries of one client that share a call, a read barrier and a reply.
 ///
-/// A query costs far less than its call and its confirmation, so a server runs a batch's queries one after the other.
-/// One of them may be slow, or have a long result, and its neighbors must not wait for it. So the reply leaves after one
-/// ``timeSlice`` at the latest, with the results so far. The query that is running goes on, and its caller fetches the
-/// result. The client sends the queries that have not begun in calls of their own.
+/// A query costs far less than its network call and the leader's confirmation, so a server runs the
+/// queries of a batch one after another. One of them may be slow or have a large result, and the
+/// others must not wait for it. The reply is therefore sent after one ``timeSlice`` at the latest,
+/// with the results so far. The running query continues, and its caller fetches the result
+/// separately. The client sends the queries that have not started in individual calls.
 ///
-/// A batch therefore delays a query by at most one time slice and a round trip. Only a query whose result is not
-/// asked for in time runs again.
+/// A batch thus delays a query by at most one time slice and a round trip. A query that has started
+/// runs again only if its result is not fetched in time.
 package final class QueryBatch: Sendable {
   /// The bytes of a query's result, or the error of its call.
   package typealias Outcome = Result<[UInt8], ClusterError>
 
-  /// What the reply to the client is made of.
+  /// The contents of the reply to the client.
   struct Results: Sendable {
     /// The outcomes of the first queries.
     var first: [Outcome] = []
-    /// That of the next one, if it has begun, but is too slow or too long for the reply.
+    /// The outcome of the next query, if it has started but is too slow or too large for the reply.
     var held: Promise<Outcome>?
-    /// The task whose cancellation stops that query; `nil` in memory, where nothing can stop it.
+    /// The task to cancel in order to stop the held query.
+    ///
+    /// It is `nil` for a state in memory, whose queries cannot be stopped.
     var task: Task<Void, Never>?
   }
 
@@ -30,8 +33,9 @@ package final class QueryBatch: Sendable {
     case waiting
     /// The first query without an outcome is running, and the timer ends the time slice.
     case running(timer: TimerKey?)
-    /// That query is still running, and the reply has left.
+    /// The time slice has ended and the reply was sent, but a query is still running.
     case overrunning(Promise<Outcome>)
+    /// No further query runs.
     case ended
   }
 
@@ -41,26 +45,33 @@ package final class QueryBatch: Sendable {
     var byteCount: Int = 0
   }
 
-  /// How long the queries run before the reply leaves; waiting for a confirmation or a thread does not count.
+  /// How long the queries may run before the reply is sent.
+  ///
+  /// The wait for the read barrier or for a thread does not count.
   static let timeSlice: Duration = .milliseconds(10)
 
-  /// It has an error if no query could begin.
+  /// Fulfilled when the reply is ready, or with an error if no query could start.
   let results = Promise<Result<Results, ClusterError>>()
   private let queries: [ListedQuery]
   private let timeSlice: Duration?
   private let state = Guarded(State())
 
-  /// - Parameter timeSlice: In real time; `nil` where queries take no time.
+  /// Creates a batch of at least one query.
+  ///
+  /// - Parameter timeSlice: The time slice in real time, or `nil` for no time limit.
   init(_ queries: [ListedQuery], timeSlice: Duration?) {
     precondition(!queries.isEmpty, "a batch has queries")
     self.queries = queries
     self.timeSlice = timeSlice
   }
 
-  /// Whether the reply has left.
+  /// Whether the contents of the reply are final.
   package var hasReplied: Bool { self.results.current != nil }
 
-  /// Returns the query to run: the first, or one that was interrupted; `nil` if the batch has ended.
+  /// Starts the batch and returns its first query, or returns the query to resume after an
+  /// interruption.
+  ///
+  /// Returns `nil` if the batch has ended.
   package func begin() -> ListedQuery? {
     self.state.withLock { state in
       switch state.phase {
@@ -76,16 +87,19 @@ package final class QueryBatch: Sendable {
     }
   }
 
-  /// Takes the outcome of the running query, and returns the next one to run; `nil` if the batch has ended.
+  /// Records the outcome of the running query, and returns the next query, or `nil` if the batch
+  /// has ended.
   package func advance(after outcome: Outcome) -> ListedQuery? {
     self.state.withLock { self.take(outcome, isLast: false, &$0) }
   }
 
-  /// Ends the batch with the outcome of the running query, or with the reason that none could begin.
+  /// Ends the batch with the outcome of the running query, or with the reason that none could
+  /// begin.
   package func end(with outcome: Outcome) {
     self.state.withLock { _ = self.take(outcome, isLast: true, &$0) }
   }
 
+  /// Records an outcome, and either returns the next query or ends the batch.
   private func take(_ outcome: Outcome, isLast: Bool, _ state: inout State) -> ListedQuery? {
     switch state.phase {
     case .waiting:
@@ -114,7 +128,8 @@ package final class QueryBatch: Sendable {
     return nil
   }
 
-  /// Lets the reply leave, unless it has.
+  /// Completes the reply with the outcomes so far and holds the running query, unless the reply is
+  /// already complete.
   func endTimeSlice() {
     self.state.withLock { state in
       guard case .running = state.phase else { return }

@@ -4,24 +4,26 @@ import RaftConcurrency
 public import RaftSockets
 import RaftTCPTransport
 
-/// Writes, queries and subscribes from a process that is no member of the cluster.
+/// A client that writes, queries and subscribes from a process that is not a member of the cluster.
 ///
 /// ```swift
-/// let client = try RaftClient<Flags>(peers, security: .tls(certificates: "tls/application-worker"))
+/// let client = try RaftClient<Flags>(
+///   peers, security: .tls(certificates: "tls/application-worker"))
 /// let count = try await client.write(SetFlag(name: "dark", isOn: true))
 /// ```
 ///
-/// The servers need ``ServerOptions/allowsClients``. The client stays with one server, and moves to
-/// another when that fails. It sends concurrent writes and queries in batches, and writes to the leader
-/// if it can reach that. Create one for each cluster, and share it between tasks. On hosts, ``group(_:)`` returns the
-/// client of each tenant. See `docs/guide/clients.md`.
+/// The servers need ``ServerOptions/allowsClients``. The client stays with one server, and fails
+/// over to another when that server fails. It batches concurrent writes and queries, and sends
+/// writes to the leader if it can reach it. Create one client for each cluster, and share it
+/// between tasks. On hosts, ``group(_:)`` returns a client for each tenant. See
+/// `docs/guide/clients.md`.
 ///
 /// For a `SQLiteApplication`, name its machine: `RaftClient<Shop.Machine>`, not `RaftClient<Shop>`.
 public final class RaftClient<Machine: StateMachine>: Sendable {
   private enum Role {
-    /// The client that an initializer has made; the transport is `nil` if it is the caller's.
+    /// A client that was created by an initializer, with the transport that it must close, if any.
     case owner(ClientRouter, GroupRouters, TCPTransport?)
-    /// A client from ``group(_:)``, which keeps its owner from closing itself.
+    /// A client from ``group(_:)``, which retains its owner so that the owner stays open.
     case group(String, GroupRouters, owner: RaftClient, closing: Promise<Void>)
   }
 
@@ -32,7 +34,8 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
   ///
   /// - Parameters:
   ///   - peers: The `host:port` of the raft ports of some servers; the client learns the others.
-  ///   - group: The name of a group, if the servers are ``RaftHost``s; for several, call ``group(_:)`` instead.
+  ///   - group: The name of a group, if the servers are ``RaftHost``s; for several, call
+  ///     ``group(_:)`` instead.
   ///   - clusterName: The ``ServerOptions/clusterName`` that the servers must have.
   ///   - security: How connections are encrypted; `RaftTLS` creates it.
   /// - Throws: `TCPTransportError` if there are no peers, an address is not valid, or the system
@@ -51,7 +54,8 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
       transport, SystemClock(), owning: transport)
   }
 
-  /// Creates a client that tries its peers in their order, over a transport that you close yourself.
+  /// Creates a client that tries its peers in their order, over a transport that you close
+  /// yourself.
   ///
   /// - Throws: `TCPTransportError` if there are no peers, or an address is not valid.
   public convenience init(
@@ -63,7 +67,9 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
       .init(machine: "\(Machine.self)", clusterName: clusterName, group: group), caller, clock)
   }
 
-  /// Creates a client that accepts servers whose machine has another name, as a test's upgrade has.
+  /// Creates a client that does not check the name of the servers' state machine.
+  ///
+  /// Tests need this when they simulate an upgrade with a second type of machine.
   package convenience init(
     ofAnyMachineAt peers: [String], group: String?, over caller: any ServiceCaller,
     clock: any NodeClock
@@ -87,6 +93,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     if let transport { Task(executorPreference: TaskThreads.library) { await transport.close() } }
   }
 
+  /// Parses the addresses of the peers, and throws if there are none.
   private static func addresses(of peers: [String]) throws(TCPTransportError) -> [String] {
     var options = ServerOptions(address: "")
     options.peers = peers
@@ -96,15 +103,17 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     return addresses
   }
 
-  /// Returns the client of a group on ``RaftHost``s, which shares the thread and the connections of this one.
+  /// Returns the client of a group on ``RaftHost``s, which shares the thread and the connections of
+  /// this one.
   ///
   /// ```swift
   /// let hosts = try RaftClient<Stock>(peers)
   /// try await hosts.group("acme").write(AddItems(item: "tea", count: 1))
   /// ```
   ///
-  /// The call sends nothing, so make it for each request. All clients of one name share their batches, and what they
-  /// know about the group's servers. They need not be closed. Requests fail as `notFound` if there is no such group.
+  /// This call sends nothing and is cheap enough to make for each request. All clients for the same
+  /// name share their batches and their knowledge of the group's servers. They need not be closed.
+  /// Requests fail with `notFound` if there is no such group.
   public func group(_ name: String) -> RaftClient {
     switch self.role {
     case .owner(_, let routers, _):
@@ -113,10 +122,11 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// Fails all requests and subscriptions, also those of its groups, and ends the client's connections and its thread.
+  /// Fails all requests and subscriptions, including those of the client's groups, and releases its
+  /// connections and its thread.
   ///
-  /// A client from ``group(_:)`` fails only its own requests and subscriptions. A client closes itself when neither it
-  /// nor one of its groups is referenced.
+  /// Closing a client from ``group(_:)`` fails only that client's own requests and subscriptions. A
+  /// client closes itself when neither it nor any of its group clients is referenced.
   public func close() async {
     switch self.role {
     case .owner(let router, _, let transport):
@@ -126,7 +136,10 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// The router for the next request; the client of a group holds none, so that an idle one costs almost nothing.
+  /// The router for the next request.
+  ///
+  /// A group client looks it up each time instead of retaining it, so an idle one costs almost
+  /// nothing.
   private var router: ClientRouter {
     switch self.role {
     case .owner(let router, _, _): router
@@ -134,6 +147,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     }
   }
 
+  /// The promise that `close()` fulfills on a group client, or `nil` for the owner.
   private var closing: Promise<Void>? {
     if case .group(_, _, _, let closing) = self.role { closing } else { nil }
   }
@@ -142,7 +156,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     _ job: ClientRouter.Job, _ payload: [UInt8] = [], within limit: Duration,
     needsOwnCall: Bool = false
   ) async throws(ClusterError) -> [UInt8] {
-    // In `hosts.group(name).write(…)`, nothing else may keep the owner open.
+    // In `hosts.group(name).write(…)`, this client may hold the only reference to its owner.
     defer { extendLifetime(self) }
     return try await self.router.perform(
       job, payload, within: limit, needsOwnCall: needsOwnCall, until: self.closing)
@@ -156,7 +170,8 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
   ///
   /// - Parameters:
   ///   - command: The command; its response must be `Codable`, `Void`, or a `Result` of such types.
-  ///   - key: Makes your own retries safe, as in `RaftServer.write`; by default the client makes one up.
+  ///   - key: An idempotency key that makes your own retries safe, as in `RaftServer.write`. By
+  ///     default the client generates one.
   ///   - limit: How long to retry.
   /// - Throws: `ClusterError`, which says whether any attempt may have taken effect.
   @discardableResult
@@ -174,7 +189,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     return response
   }
 
-  /// Replicates an operation as a command is replicated, and returns its response.
+  /// Replicates an operation, applies it exactly once, and returns its response.
   ///
   /// - Throws: The operation's own error; `ClusterError`, which says whether the operation may have
   ///   taken effect.
@@ -190,7 +205,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     do {
       try Machine.validate(command)
       var writer = PayloadWriter()
-      // It omits what describes the writer, such as its version of SQLite.
+      // The canonical encoding omits details of the sender, such as its version of SQLite.
       writer.isCanonical = true
       Machine.encode(command, into: &writer)
       return try writer.checked()
@@ -201,9 +216,10 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
 
   // MARK: Queries
 
-  /// Runs a query at a server, which shows every write that any server has acknowledged.
+  /// Runs a query on a server, and returns its response.
   ///
-  /// With the consistency `.local`, the state may be old, and older than at an earlier read.
+  /// By default the query sees every write that any server has acknowledged. With the consistency
+  /// `.local`, the state may be stale, and even older than at an earlier read.
   ///
   /// - Throws: The query's own error; `ClusterError`.
   public func read<Query: ReplicatedQuery<Machine>>(
@@ -215,7 +231,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
 
   /// Sends a query, and returns its response or throws its error.
   ///
-  /// - Parameter unwrapResult: Takes the bytes of the query's result out of what the machine has responded.
+  /// - Parameter unwrapResult: Extracts the encoded result of the query from the server's response.
   package func response<Query: RaftOperation>(
     to query: Query, _ consistency: ReadConsistency, within limit: Duration,
     unwrapping unwrapResult: ([UInt8]) throws -> [UInt8]
@@ -231,7 +247,8 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
     var bytes: [UInt8] = try await self.perform(job, writer.bytes, within: limit)
     var result = entry.results.result(in: try unwrapResult(bytes))
     if result == nil, !deadline.isOver {
-      // In a call of its own, the server reports if it cannot decode the result either.
+      // Repeat the query in an individual call, in which the server checks that it can decode its
+      // own result, and reports the type if it cannot.
       bytes = try await self.perform(
         job, writer.bytes, within: deadline.remaining, needsOwnCall: true)
       result = entry.results.result(in: try unwrapResult(bytes))
@@ -243,7 +260,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
 
   // MARK: Events
 
-  /// Waits for the events after a position, and returns at least one; none only if it is cancelled.
+  /// Waits for the events after a position, and returns at least one unless the task is cancelled.
   fileprivate func poll(after position: EventPosition, within limit: Duration?)
     async throws(ClusterError) -> [EncodedEvent]
   {
@@ -258,14 +275,15 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
 }
 
 extension RaftClient where Machine: RaftApplication {
-  /// The events after a position, with no gap and no duplicate.
+  /// Returns the events after a position, with no gaps and no duplicates.
   ///
   /// The sequence continues at another server if its own stops, hangs or loses the majority.
   /// Subscriptions of one client share their connections while they wait.
   ///
   /// - Parameters:
   ///   - position: The position of the last event that you have handled.
-  ///   - limit: After how long without a working server the sequence throws; by default it never does.
+  ///   - limit: How long to go without a working server before the sequence throws. By default it
+  ///     waits forever.
   public func events(after position: EventPosition, within limit: Duration? = nil)
     -> EventSequence<Machine.Event>
   {
@@ -274,14 +292,14 @@ extension RaftClient where Machine: RaftApplication {
     }
   }
 
-  /// The events that are published from now on.
+  /// Returns the events that are published from now on.
   public func events(within limit: Duration = .seconds(10)) async throws(ClusterError)
     -> EventSequence<Machine.Event>
   {
     self.events(after: try await self.eventPosition(within: limit))
   }
 
-  /// The position of the last event of all writes that any server has acknowledged.
+  /// Returns the position of the last event, counting all writes that any server has acknowledged.
   public func eventPosition(within limit: Duration = .seconds(10)) async throws(ClusterError)
     -> EventPosition
   {
@@ -295,6 +313,7 @@ extension ClusterError {
   package static let undecodable = ClusterError(
     .unsupported, "the server's response cannot be decoded: its types differ from this client's")
 
+  /// Creates an `invalid` error with the message of another error.
   init(invalid error: any Error) {
     self.init(.invalid, (error as? ClusterError)?.message ?? "\("\(error)".prefix(1000))")
   }

@@ -2,7 +2,7 @@ import Raft
 import RaftCluster
 import RaftConcurrency
 
-// What a replica does for a `ClientFrontend`.
+// The parts of handling a client's request that need the server's internals; see `ClientFrontend`.
 extension RaftServer {
   /// Handles the call of a ``RaftClient`` at the port of this server.
   func respond(toClient body: [UInt8], from application: String? = nil) async -> [UInt8] {
@@ -12,20 +12,24 @@ extension RaftServer {
     return await frontend.respond(to: body, from: application)
   }
 
-  /// Sets who handles the calls of clients from now on.
+  /// Sets the handler for the calls of clients, or removes it.
   func serveClients(by frontend: (any ClientResponder)?) {
     if case .standalone(let lifecycle) = self.role { lifecycle.clients.withLock { $0 = frontend } }
   }
 
   package var clientWorkLimit: Int { self.options.clientWorkLimit }
 
+  /// Throws `tooLarge` if a command or query exceeds the size limit of a log entry.
   func checkLength(of byteCount: Int) throws(ClusterError) {
     guard case let bytesMax = self.node.entryBytesMax, byteCount > bytesMax else { return }
     throw ClusterError(
       .tooLarge, "the request has \(byteCount) bytes, and the limit is \(bytesMax)")
   }
 
-  /// A request that was held up, say in a frozen process, must not outlive the key of its retry.
+  /// Returns the remaining time for a client's write, or throws `tooLate` if the write is stale.
+  ///
+  /// A write may be delayed, for example in a suspended process, while its client retries it
+  /// elsewhere. It must not be applied after the idempotency key of that retry has expired.
   func timeLeft(for write: ClientRequest, _ sent: (at: Int64, keyLifetime: Int64))
     throws(ClusterError) -> Duration
   {
@@ -36,7 +40,8 @@ extension RaftServer {
       guard max(age, .zero - age) < write.limit else { throw .tooLate }
       return write.limit - max(age, .zero)
     }
-    // Retries end after half of the lifetime, so a quarter is left for the clocks of two servers to differ.
+    // The client greeted a different server or process, so use the cluster's time. Retries end
+    // after half of the key lifetime, which leaves a quarter for clock skew.
     let age = self.forwarding.now - departure.time
     guard keyLifetime == 0 || max(age, .zero - age) < .nanoseconds(keyLifetime / 4) else {
       throw .tooLate
@@ -44,9 +49,10 @@ extension RaftServer {
     return write.limit
   }
 
-  /// Waits for events; none after the limit, if this replica would have had any.
+  /// Waits for the events after a position, and returns none if `limit` passes without any.
   ///
-  /// It sends no message, so an idle group stays quiescent.
+  /// It throws instead of returning none if this replica may be missing events. It sends no message
+  /// to other servers, so an idle group stays quiescent.
   func poll(after position: EventPosition, within limit: Duration)
     async throws(ClusterError) -> [EncodedEvent]
   {
@@ -67,7 +73,7 @@ extension RaftServer {
       return await group.next() ?? nil
     }
     if let result { return try result.get() }
-    // The limit may be shorter than the pause for the other subscribers.
+    // Delivery to subscribers is paced, so events may be available although the wait timed out.
     if let events = self.forwarding.application?.availableEvents(after: position), !events.isEmpty {
       return events
     }

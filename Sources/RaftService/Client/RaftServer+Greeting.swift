@@ -3,11 +3,14 @@ import RaftCluster
 import RaftTCPTransport
 
 extension RaftServer {
+  /// The lifetime of idempotency keys in nanoseconds, or 0 if this replica keeps no keys.
   var keyLifetimeForClients: Int64 {
     self.forwarding.takesKeys ? self.options.keyLifetime.nanoseconds : 0
   }
 
-  /// - Parameter owner: The server by which clients know the cluster: this one, or a host's registry.
+  /// Returns this replica's response to a client's greeting.
+  ///
+  /// - Parameter owner: The server whose cluster ID clients see: this one, or a host's registry.
   func greeting(of cluster: String, at owner: RaftServer<some StateMachine>)
     async throws(ClusterError) -> ClientGreeting
   {
@@ -16,7 +19,8 @@ extension RaftServer {
     guard owner.node.problems[.copy] == nil else {
       throw ClusterError(.unavailable, "this server's data may be a copy")
     }
-    let (voters, known) = (owner.node.voterIDs, owner.membersWithReplicas)
+    let voters = owner.node.voterIDs
+    let known = owner.membersWithReplicas
     // A group's membership keeps the addresses that its hosts had when they were added.
     let servers = self.membersWithReplicas.compactMap { replica in
       (known + [self.member]).first { $0.id == replica.id }?.address
@@ -34,7 +38,10 @@ extension RaftServer {
       takesQueryBatches: self.options.transport.messageBytesMax >= 2 * HeldResponses.replyBytesMax)
   }
 
-  /// With their present addresses, so that a copy which is being moved does not list the original's.
+  /// The members that are not witnesses, with their current addresses.
+  ///
+  /// Relocations are applied, so that a copy that is being moved does not send clients to the
+  /// original cluster.
   var membersWithReplicas: [Member] {
     let members = self.node.metrics.effectiveMembership.membership?.members ?? []
     return members.filter { $0.role == .replica }.map {

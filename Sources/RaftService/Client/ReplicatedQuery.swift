@@ -1,9 +1,9 @@
 public import Raft
 public import RaftCluster
 
-/// A read of a state in memory, with a name, so that a ``RaftClient`` can send it.
+/// A named read of an in-memory state, which a ``RaftClient`` can send to a server.
 ///
-/// List it in the application's `operations`. It never enters the log.
+/// List it in the application's `operations`. It never enters the Raft log.
 public protocol ReplicatedQuery<State>: RaftOperation where State: StateMachine {
   /// The state that the query reads.
   associatedtype State
@@ -12,12 +12,16 @@ public protocol ReplicatedQuery<State>: RaftOperation where State: StateMachine 
   /// The type in `throws(…)`, which must be `Codable`.
   associatedtype Failure = Never
 
-  /// Reads the state; it should be quick, since no command is applied meanwhile.
+  /// Reads the state.
+  ///
+  /// Keep it quick, since no command is applied while it runs.
   func run(on state: State) throws(Failure) -> Response
 }
 
 extension RaftServer {
-  /// Runs a query on this server's machine, by default with every write that any server has acknowledged.
+  /// Runs a query on this server's state machine.
+  ///
+  /// By default the query sees every write that any server has acknowledged.
   ///
   /// - Throws: The query's own error; `ClusterError`.
   public func read<Query: ReplicatedQuery<Machine>>(
@@ -36,7 +40,7 @@ extension RaftServer {
     }.get()
   }
 
-  /// The response of a query: now, and whenever it differs.
+  /// Returns a sequence with the query's current response, followed by each changed response.
   public func observe<Query: ReplicatedQuery<Machine>>(
     _ query: Query, within limit: Duration = .seconds(10)
   ) -> ObservedValues<Query.Response> where Query.Response: Equatable {
@@ -45,9 +49,10 @@ extension RaftServer {
   }
 }
 
-// The queries of clients to a state in memory. A result is encoded after the query, while commands can be applied.
+// Runs the queries of clients on an in-memory state. Results are encoded after the state machine is
+// released, so encoding does not delay commands.
 extension RaftServer {
-  /// Returns the bytes of a query's result.
+  /// Runs a client's query, and returns its encoded result.
   func respond(to query: ListedQuery, _ consistency: ReadConsistency, within limit: Duration)
     async throws(ClusterError) -> [UInt8]
   {
@@ -57,7 +62,7 @@ extension RaftServer {
     return try await operation.respond(to: query, at: self, consistency, within: limit)
   }
 
-  /// Runs the queries of a batch on the state as it is.
+  /// Runs the queries of a batch on the local state, without a read barrier.
   func run(_ batch: QueryBatch, within limit: Duration) async {
     var next: ListedQuery? = batch.begin()
     while let query = next {
@@ -72,6 +77,7 @@ extension RaftServer {
 }
 
 extension ReplicatedQuery {
+  /// Runs the query, and measures it under `name`.
   fileprivate func result(on state: State, named name: CallName?, _ meter: CallMeter?)
     -> Result<Response, Failure>
   {

@@ -1,28 +1,41 @@
 import Raft
 import RaftCluster
 
-/// The servers and the cluster that a client knows, which are the same for all its groups.
+/// What a client knows about its cluster and the servers, shared by all of its groups.
+///
+/// The list starts with the peers that the application has given, and follows the members that
+/// greetings report. Learned addresses are dropped when their servers leave, but the given peers
+/// are always kept. Only greetings from the client's own cluster change the members; see
+/// `KnownCluster`.
+///
+/// A learned address may be routable only inside the servers' network. It is *unproven* until it
+/// has responded, and requests wait only briefly for it.
 struct ServerList {
   /// A server's greeting, and when it arrived.
   struct Session {
     let greeting: ClientGreeting
     let receivedAt: Instant
 
+    /// How long the server remembers idempotency keys, or zero if it keeps none.
     var keyLifetime: Duration { .nanoseconds(max(self.greeting.keyLifetime, 0)) }
 
-    /// A time that the server's clock has certainly reached.
+    /// Returns a lower bound for the server's monotonic clock at the client's time `now`.
     func serverTime(at now: Instant) -> Instant {
       Instant(nanoseconds: self.greeting.now) + (now - self.receivedAt)
     }
 
+    /// Returns the send time of a write in the cluster's time, or `nil` if the server does not
+    /// report it.
     func departure(at now: Instant) -> ClientRequest.Departure? {
       guard let run = self.greeting.run, let time = self.greeting.time else { return nil }
       return .init(run: run, time: time + (now - self.receivedAt))
     }
 
-    /// An instant on the client's clock, and on those of the greeting.
+    /// Converts `now` into readings of the client's clock, the server's clock and the cluster's
+    /// clock.
     func readings(at now: Instant, of address: String) -> RetryWindow.Readings {
-      let (age, server) = (now - self.receivedAt, self.greeting.run.map { "\($0)" } ?? address)
+      let age = now - self.receivedAt
+      let server = self.greeting.run.map { "\($0)" } ?? address
       var readings: RetryWindow.Readings = [
         .client: .nanoseconds(now.nanoseconds),
         .server(server): .nanoseconds(self.greeting.now) + age,
@@ -32,25 +45,26 @@ struct ServerList {
     }
   }
 
-  /// What each ``GroupRoute`` takes over.
+  /// The part of the list that each ``GroupRoute`` copies.
   struct Members {
     var addresses: [String]
     /// The ID of the cluster.
     var cluster: String?
-    /// It grows when the set of addresses or the cluster changes.
+    /// A counter that increases when the set of addresses or the cluster changes.
     var revision: Int = 0
   }
 
   /// How often an idle client asks for the members.
   static let idleInterval = Duration.seconds(10)
 
-  /// The given servers, which are never forgotten.
+  /// The addresses that the application has given, which are never dropped.
   private let peers: [String]
   private(set) var members: Members
-  /// When a request has last greeted a server.
+  /// When a request last greeted a server successfully.
   private var greetedAt: Instant?
   /// The cluster of the first server that has accepted the client.
   private(set) var cluster: KnownCluster?
+  /// The addresses at which the client's cluster has responded to a greeting.
   private var reached: Set<String> = []
   /// When each unproven address that is slow or silent was last greeted.
   private var slow: [String: Instant] = [:]
@@ -64,7 +78,8 @@ struct ServerList {
     self.members = Members(addresses: peers)
   }
 
-  /// Whether no server has named this address as its own, so that it may be that of a balancer.
+  /// Returns whether an address may be a load balancer: it is a given peer, but not a member's
+  /// address.
   func mayBeBalancer(_ address: String) -> Bool {
     self.peers.contains(address) && self.cluster?.servers.contains(address) != true
   }
@@ -72,15 +87,19 @@ struct ServerList {
   /// Whether a server of the client's cluster has responded to a greeting at this address.
   func hasReached(_ address: String) -> Bool { self.reached.contains(address) }
 
-  /// Whether the client has been told the address, and has never reached it.
+  /// Returns whether the client learned an address from a server and has never reached it.
   func isUnproven(_ address: String) -> Bool {
     !self.peers.contains(address) && !self.reached.contains(address)
   }
 
-  /// Notes that an unproven address has let a request wait in vain.
+  /// Records that a request timed out while it waited for an unproven address.
   mutating func noteSlow(_ address: String, at now: Instant) { self.slow[address] = now }
 
-  /// Whether to greet an unproven address now, and whether to wait for that.
+  /// Decides whether to greet an unproven address now, and whether the request waits for the
+  /// response.
+  ///
+  /// Once the address has been slow, it is greeted only in the background, and at most once per
+  /// `ClientRouter.firstLimit`.
   mutating func plan(for address: String, at now: Instant) -> (greets: Bool, waits: Bool) {
     guard let last = self.slow[address] else { return (true, true) }
     guard last + ClientRouter.firstLimit <= now else { return (false, false) }
@@ -88,7 +107,9 @@ struct ServerList {
     return (true, false)
   }
 
-  /// Turns to the restore that has replaced the client's cluster; `false` if none is evident.
+  /// Switches to the restored cluster that has replaced the client's own.
+  ///
+  /// Returns `false` if there is not enough evidence of a restore.
   mutating func followRestore(at now: Instant) -> Bool {
     guard let restore = self.cluster?.restore(at: now) else { return false }
     self.cluster = restore
@@ -97,7 +118,7 @@ struct ServerList {
     return true
   }
 
-  /// Takes over the servers of a greeting; `false` if it is from another cluster.
+  /// Adopts the servers that a greeting lists, or returns `false` if it is from another cluster.
   mutating func begin(_ session: Session, with address: String) -> Bool {
     let greeting = session.greeting
     var cluster = self.cluster ?? KnownCluster(greeting.cluster)
@@ -119,7 +140,9 @@ struct ServerList {
     return true
   }
 
-  /// Those of a route to ask for the members, working members first; none if a request has just asked.
+  /// Returns the addresses to ask for the member list, with proven members first.
+  ///
+  /// The result is empty if a request has greeted a server recently.
   func addressesToAsk(among addresses: [String], at now: Instant) -> [String] {
     if let greetedAt, now < greetedAt + Self.idleInterval / 2 { return [] }
     let members = addresses.filter {
@@ -128,9 +151,11 @@ struct ServerList {
     return members + addresses.filter { !members.contains($0) }
   }
 
-  /// Takes over the servers of a greeting that no request has asked for; `false` if it is foreign.
+  /// Adopts the servers from a background greeting, or returns `false` if it is from another
+  /// cluster.
   ///
-  /// Such a greeting is no evidence of a restore, which would be stale by the next request.
+  /// Such a greeting does not count as evidence of a restore, because that evidence could be stale
+  /// by the next request.
   mutating func noteMembers(in session: Session, of address: String) -> Bool {
     guard session.greeting.cluster == self.cluster?.id else { return false }
     let greetedAt: Instant? = self.greetedAt
@@ -138,9 +163,10 @@ struct ServerList {
     return self.begin(session, with: address)
   }
 
-  /// Notes that a server has not responded to a greeting.
+  /// Records that a server has not responded to a greeting.
   ///
-  /// Behind a balancer, the next greeting may reach another server, so only groups that are new try that address last.
+  /// At a possible load balancer, the next greeting may reach another server. Such an address only
+  /// moves to the end of the list, which affects the routes that are created later.
   mutating func noteSilence(of address: String) {
     guard self.mayBeBalancer(address) else {
       self.silent.insert(address)
@@ -150,5 +176,6 @@ struct ServerList {
     self.members.addresses.append(self.members.addresses.remove(at: index))
   }
 
+  /// Records that a host responds again.
   mutating func noteResponse(of address: String) { self.silent.remove(address) }
 }
