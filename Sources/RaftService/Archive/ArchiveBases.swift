@@ -2,17 +2,27 @@ import Raft
 import RaftCluster
 import RaftConcurrency
 
-/// Takes the *bases* of an archive: backups of single logs, from which the entries after a gap can be restored.
+/// Takes the *bases* of an archive: backups of single logs, from which the entries after a gap can
+/// be restored.
 ///
-/// The backup of a host lacks its registry, which therefore also gets a base after each of them. Bases are taken
-/// beside the rounds of the archiver, and one counts only when it is written and, if need be, uploaded.
+/// Archived entries are useful only if they follow a backup without a gap. When the archiver has to
+/// leave a gap, it marks the log with `missingBase`, and this type backs up that log. A host's
+/// scheduled backup does not include the registry, so the registry also gets a base after each
+/// scheduled backup.
+///
+/// Bases are taken in the background, concurrently with the archiver's rounds. A base closes a gap
+/// only once it is written and, if the schedule has an upload, uploaded.
 final class ArchiveBases: Sendable {
   /// The last attempt of this server to back up one log.
   private struct Attempt {
-    /// The last entry of the newest that has succeeded, and the number in its name.
+    /// The last log index in the newest successful base, and the backup number in its name.
     var taken: (index: LogIndex, number: Int)?
+    /// The earliest time for the next attempt.
     var notBefore: Instant
-    /// It grows while gaps follow each other, so that a slow archive is not filled with backups.
+    /// The delay after this attempt.
+    ///
+    /// It doubles while attempts follow each other closely, so that an archive that keeps getting
+    /// gaps is not filled with bases.
     var pause: Duration
   }
 
@@ -39,16 +49,19 @@ final class ArchiveBases: Sendable {
     self.uploader = uploader
   }
 
+  /// Whether bases are being written or uploaded.
   var isBusy: Bool { self.state.withLock { $0.isBusy } }
+  /// The last failure, which is kept until no log needs a base.
   var failure: ArchiveFailure? { self.state.withLock { $0.failure } }
 
-  /// Forgets the last failure, since this server leads no log any more.
+  /// Clears the last failure; the archiver calls this when the server leads no log.
   func forgetFailure() { self.state.withLock { $0.failure = nil } }
 
-  /// Forgets all bases, since the directory was emptied or replaced.
+  /// Forgets all bases; the archiver calls this when the directory was emptied or replaced.
   func forgetAll() { self.state.withLock { $0.attempts = [:] } }
 
-  /// Ends the gaps that a base covers, and forgets the logs that have no end any more.
+  /// Clears `missingBase` in each end whose gap a base covers, and forgets the logs that are not in
+  /// `ends`.
   func closeGaps(in ends: inout [ClusterID: ArchiveSection]) {
     self.state.withLock { [ends] in $0.attempts = $0.attempts.filter { ends[$0.key] != nil } }
     for (cluster, attempt) in self.state.withLock({ $0.attempts }) {
@@ -58,9 +71,9 @@ final class ArchiveBases: Sendable {
     }
   }
 
-  /// Begins to back up the logs that need it, unless that is under way.
+  /// Starts a task that backs up the logs that need a base, unless one is already running.
   ///
-  /// - Parameter model: The name of the files, except for their tags.
+  /// - Parameter model: The name for the files, each of which gets its own random tag.
   func take(
     of replicas: [ArchivedReplica], _ ends: [ClusterID: ArchiveSection], as model: ArchiveName,
     in directory: BackupDirectory, _ server: RaftServer<some StateMachine>,
@@ -92,6 +105,7 @@ final class ArchiveBases: Sendable {
     }
   }
 
+  /// Writes and uploads one base, and records when the next attempt for its log may start.
   private func take(
     of replica: ArchivedReplica, as name: ArchiveName, in directory: BackupDirectory,
     _ logger: NodeLogger
@@ -123,12 +137,14 @@ final class ArchiveBases: Sendable {
       }
     }
     attempt.notBefore = self.clock.now() + attempt.pause
-    // The former one is forgotten if the directory was replaced meanwhile.
+    // Read the previous base again instead of using `former`: `forgetAll` may have run meanwhile.
     attempt.taken = attempt.taken ?? self.state.withLock { $0.attempts[replica.cluster]?.taken }
     self.state.withLock { [attempt] in $0.attempts[replica.cluster] = attempt }
   }
 
-  /// Repeats the upload until it succeeds, since the entries that follow the base are kept meanwhile.
+  /// Uploads a base, and retries until that succeeds, the file is gone or the task is cancelled.
+  ///
+  /// Retrying is cheaper than a new base, and the entries that follow this one are kept meanwhile.
   private func upload(_ name: String, of replica: ArchivedReplica) async throws {
     while let uploader {
       do { return try await uploader.upload(name) } catch {

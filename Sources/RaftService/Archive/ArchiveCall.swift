@@ -1,24 +1,31 @@
 import Raft
 import RaftCluster
 
-/// The service call between the archivers of a cluster.
+/// A request from one server's `LogArchiver` to another's.
+///
+/// Archivers use it to exchange the files of ends that they have uploaded, and to fetch entries
+/// that a leader lacks. A server ignores a call unless `cluster` and `receiver` match its own.
 struct ArchiveCall: Hashable, Sendable, Codable {
   /// Asks a replica for applied entries that the caller's log no longer has, or never had.
   struct Entries: Hashable, Sendable, Codable {
     /// The number of a host's group; 0 for a server or a registry.
     let group: UInt64
+    /// The ID of the log from which to read.
     let log: ClusterID
     let first: LogIndex
     let last: LogIndex
-    /// The entry before the first, which the replica must have too; `nil` if that needs no check.
+    /// The entry before `first`, which the replica's log must match, or `nil` to skip that check.
     let previous: LogID?
+    /// The timestamp of `previous`, or the epoch if it is unknown.
     let previousTime: Timestamp
   }
 
   enum Request: Hashable, Sendable, Codable {
-    /// Asks for the last uploaded file of ends and its baseline, except for those with these names.
+    /// Asks for the last uploaded file of ends and its baseline.
+    ///
+    /// The response omits the contents of the files that are named in `known`.
     case ends(known: [String])
-    /// Says that the caller has uploaded a further file of ends.
+    /// Announces that the caller has uploaded a new file of ends.
     case uploaded(by: NodeID)
     case entries(Entries)
   }
@@ -26,8 +33,9 @@ struct ArchiveCall: Hashable, Sendable, Codable {
   enum Response: Hashable, Sendable, Codable {
     /// The content of each file by its name; empty for one that the caller knows.
     case ends([String: [UInt8]])
-    /// A chunk with the first of the entries.
+    /// An archive chunk with a prefix of the requested entries.
     case entries([UInt8])
+    /// The receiver has no data to return.
     case nothing
   }
 
@@ -37,6 +45,7 @@ struct ArchiveCall: Hashable, Sendable, Codable {
 }
 
 extension RaftServer {
+  /// Handles a call from another server's archiver.
   func respond(to call: ArchiveCall) async -> ArchiveCall.Response {
     guard call.receiver == self.node.id, call.cluster == self.node.metrics.cluster,
       !self.node.metrics.isHeld, let archiver = self.backups?.archiver
@@ -61,7 +70,8 @@ extension RaftServer {
     return members.filter { $0.id != self.node.id && $0.role == .replica }
   }
 
-  /// Sends a request to each of these members at once; one that fails has no response.
+  /// Sends a request to each member concurrently, and returns the responses of the calls that
+  /// succeed.
   func askArchivers(
     of members: [Member], within limit: Duration, for request: (Member) -> ArchiveCall.Request
   ) async -> [NodeID: ArchiveCall.Response] {

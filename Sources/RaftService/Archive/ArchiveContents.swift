@@ -1,28 +1,31 @@
 import Raft
 import RaftFiles
 
-/// The names of the files in one cluster's directory, which say only where to look first.
+/// A listing of the files in one cluster's backup directory, with the tables of its newest files of
+/// ends.
 ///
-/// Numbers may have restarted, and clocks may have been wrong, so the order of names proves nothing.
+/// The names are only hints for where to look first. Their numbers may have restarted and their
+/// clocks may have been wrong, so their order proves nothing about the entries.
 struct ArchiveContents: Sendable {
-  /// How many of the last files of a kind are read for each server, in each order.
+  /// How many of each server's files `newest(among:)` selects by number, and how many by time.
   private static let newestCount: Int = 4
 
   /// The tables of the newest files of ends, by their paths.
   private(set) var ends: [String: Result<ArchiveTable, StorageError>] = [:]
-  /// The files with entries, by the times in their names.
+  /// The files with entries, sorted by the times in their names.
   private(set) var logs: [ArchiveName] = []
   private(set) var bases: [ArchiveName] = []
-  /// By the times in their names.
+  /// The scheduled backups, sorted by the times in their names.
   private(set) var backups: [ScheduledBackup] = []
   /// Whether the scheduled backups are directories, as those of hosts are.
   private(set) var hasHostBackups: Bool = false
-  /// For each server, the times in the names of its files of entries and of ends, sorted and each once.
+  /// For each server, the distinct times in the names of its files of entries and of ends, sorted.
   private(set) var roundTimes: [NodeID: [Int]] = [:]
 
   init(of directory: String, _ files: any FileSystem) throws {
     let logDirectory: String = ArchiveName.directory(beside: directory)
-    // The ends come first, so that they name no entry in a file that is not listed.
+    // Read the ends before listing the entries, so that the listing includes every file that the
+    // ends rely on, even while a server is still archiving.
     let texts: [String] = try files.listingUntilRead(logDirectory, choosing: Self.newestEnds) {
       try self.readEnds(at: FilePath.joining(logDirectory, $0), files)
     }
@@ -48,7 +51,7 @@ struct ArchiveContents: Sendable {
     }
   }
 
-  /// From the earliest to the latest time in any name; `nil` without files.
+  /// The range of the times in all names, in seconds since 1970, or `nil` if there are no files.
   var times: ClosedRange<Int>? {
     let all: [Int] =
       Array(self.roundTimes.values.joined()) + self.bases.map(\.time) + self.backups.map(\.time)
@@ -56,7 +59,7 @@ struct ArchiveContents: Sendable {
     return first...last
   }
 
-  /// The last few names of each server by their numbers, and the last few by their times.
+  /// Returns the last few names of each server by number, together with the last few by time.
   static func newest(among names: [ArchiveName]) -> Set<ArchiveName> {
     var newest: Set<ArchiveName> = []
     for own in Dictionary(grouping: names, by: \.node).values {
@@ -68,13 +71,17 @@ struct ArchiveContents: Sendable {
     return newest
   }
 
-  /// A bucket has tens of thousands of files of ends, and each repeats what the one before it says.
+  /// Selects the files of ends that are worth reading.
+  ///
+  /// A bucket may hold tens of thousands, and each one supersedes the server's previous one.
   private static func newestEnds(among texts: [String]) -> [String] {
     let ends: [ArchiveName] = texts.compactMap { ArchiveName($0) }.filter { $0.kind == .end }
     return Self.newest(among: ends).map(\.text)
   }
 
-  /// Throws only if the file is gone.
+  /// Reads a file of ends, and stores its table or its error in `ends`.
+  ///
+  /// It throws only if the file is gone.
   private mutating func readEnds(at path: String, _ files: any FileSystem) throws {
     guard self.ends[path] == nil else { return }
     do {
@@ -90,9 +97,13 @@ struct ArchiveContents: Sendable {
 }
 
 extension FileSystem {
-  /// Passes the chosen names of a directory to the body, and lists it again if a file was replaced meanwhile.
+  /// Lists a directory and passes the chosen names to `body`, repeating both if a file has
+  /// disappeared.
   ///
-  /// A network file system may go on listing a file that is gone, so such a name is left out from then on.
+  /// `body` reports a missing file by throwing `notFound`, and may get a name more than once. A
+  /// network file system may keep listing a deleted file, so such a name is ignored from then on.
+  ///
+  /// - Returns: The last listing, without the names that were found missing.
   func listingUntilRead(
     _ directory: String, choosing choose: ([String]) -> [String] = { $0 },
     _ body: (String) throws -> Void

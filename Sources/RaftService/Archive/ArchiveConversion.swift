@@ -4,33 +4,60 @@ import RaftCollections
 import RaftConcurrency
 import RaftFiles
 
-/// A file that a replay needs is corrupt or gone.
+/// Signals that a file that a replay needs is corrupt or gone.
+///
+/// The caller then checks all files, and repeats the replay without the faulty ones.
 struct UnreadableArchive: Error {}
 
-/// One attempt to turn an archive into a backup.
+/// Turns a log archive into an ordinary backup with the state at a restore point.
+///
+/// An archive has backups and runs of log entries, possibly with gaps. For each log, the conversion
+/// picks a `Plan`: the last backup before the point, and the entries that lead from there to the
+/// point. An `ArchiveReplay` loads that backup into a new state machine and applies those entries,
+/// and the resulting state is written as a backup.
+///
+/// The archive of a host has one log for each group, and a name may have belonged to several groups
+/// over time. The conversion therefore replays the registry first, to learn which groups existed at
+/// the point. It then converts those in batches that bound the memory for sections. A group that
+/// cannot be restored makes the backup incomplete, but does not stop the others.
+///
+/// A state in the output has exactly the entries up to the point; the conversion fails instead of
+/// substituting an earlier state. One value makes one attempt. If it meets a corrupt file before
+/// the archive was checked, it throws `UnreadableArchive`.
 struct ArchiveConversion<Machine: StateMachine>: Sendable {
   typealias Plan = ArchivedHistory.Plan
+  /// The sections to replay for each log, with the paths of their files.
   typealias Pieces = [ClusterID: [ArchiveReplay<Machine>.Piece]]
 
   let archive: LogArchive
   let point: RestorePoint
+  /// The directory in which databases are built.
   let scratch: String
-  /// Whether the faulty files of the archive are known.
+  /// Whether all files were verified, so that `archive` already omits the faulty ones.
   let isChecked: Bool
   let logger: NodeLogger
   let progress: (@Sendable (BackupProgress) -> Void)?
+  /// Creates an empty state machine, given its replica and the name of the archived machine's type.
   let machine: @Sendable (HostedReplica, String) throws -> Machine
+  /// How many bytes of the newest events each replayed state keeps.
   var eventBytesMax: Int = LogArchive.eventBytesMax
-  /// How many sections are kept in memory, unless one log has more.
+  /// The maximum number of sections in memory at once, unless a single log has more.
   var sectionsMax = 250_000
+  /// The bytes of the archive that have been applied, and the expected total, for progress reports.
   let bytes = Guarded((done: 0, total: 0))
 
+  /// The time of the restore point, or `nil` if the point is an index or the end.
   private var time: Timestamp? { self.point.time }
 
+  /// Returns the time through which all plans are complete, or `nil` unless the point is the end.
   private func reach(of plans: [Plan]) -> Timestamp? {
     self.point == .end ? plans.map(\.reach).min() : nil
   }
 
+  /// Writes the backup to `output`, and describes what it contains.
+  ///
+  /// - Parameter group: The only group of a host to include, or `nil` for all groups and for a
+  ///   standalone server.
   func write(_ group: String?, to output: String) async throws -> ReplayedBackup {
     try self.archive.require(group)
     guard self.point != .end || self.archive.faults.isEmpty else {
@@ -40,7 +67,8 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
           + self.archive.advice(on: group))
     }
     var named: [ArchivedHistory] = self.archive.histories.filter { $0.name == group ?? "" }
-    // The range of a successor begins when it is filled, and so before it has the name.
+    // Exclude a staged successor. Its log covers times from when it was filled, which is before it
+    // took over the name.
     if let group, self.time != nil,
       let successor = try await self.archive.registry(at: self.point)?.successor(of: group)
     {
@@ -67,12 +95,14 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     }
     let registry = try await self.registry(by: plan)
     let histories = Dictionary(grouping: self.archive.histories, by: \.number)
-    var (plans, failures) = ([Plan](), [String: String]())
+    var plans: [Plan] = []
+    var failures: [String: String] = [:]
     var numbers = Dictionary(registry.groups.filter { !$1.isBeingRemoved }.map { ($0, $1.number) })
     { $1 }
-    // The log of the registry may end before that of a new group begins.
+    // The registry's archived log may end before a group was created or replaced, so add the groups
+    // that only their own logs show.
     for history in self.archive.histories where self.point == .end {
-      // A successor is archived only after it has got the name.
+      // A successor is archived only after it has taken over the name, so its log proves the swap.
       let isSuccessor: Bool = registry.successor(of: history.name)?.number == history.number
       if isSuccessor || history.number > registry.lastNumber {
         numbers[history.name] = history.number
@@ -94,7 +124,7 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     if self.point != .end, let end = plan.history.plan(for: .end),
       let latest = try? await self.registry(by: end)
     {
-      // A replaced group has another number, but lives on.
+      // Compare lineages, not numbers: a replaced group has a new number, but was not removed.
       removed = plans.map(\.history.name).filter {
         (try? latest.group($0))?.lineage != registry.groups[$0]?.lineage
       }
@@ -105,7 +135,9 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
       states: states, removedGroups: removed, completeThrough: self.reach(of: plans + [plan]))
   }
 
-  /// Writes the end of a host that archives no log, and so no registry, with the groups of its newest backup.
+  /// Writes the latest state of a host whose archive has no registry, because it archives no log.
+  ///
+  /// - Parameter names: The groups in the host's newest backup, which stand in for the registry.
   private func writeWithoutRegistry(_ names: Set<String>, to output: String) async throws
     -> ReplayedBackup
   {
@@ -123,12 +155,16 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     return ReplayedBackup(states: states, removedGroups: [], completeThrough: self.reach(of: plans))
   }
 
-  /// Chooses among the histories of one name.
+  /// Chooses the plan for the restore point among the histories that have had one group name.
+  ///
+  /// - Parameter histories: The candidates, oldest first.
+  /// - Throws: `notFound`, with the ranges that can be restored, if none covers the point.
   private func plan(for group: String?, among histories: [ArchivedHistory]) throws(ClusterError)
     -> Plan
   {
     let plans = histories.map { $0.plan(for: self.point) }
-    // A later group of the same name has the same indexes, and a recovered one may have the same times.
+    // Groups that reuse a name have overlapping indexes, so an index means the newest one. A
+    // recovered group may overlap its original in time, so a time means the oldest one.
     let found = plans.compactMap(\.self)
     let chosen =
       self.point == .end ? plans.last ?? nil : self.time == nil ? found.last : found.first
@@ -139,6 +175,13 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     throw ClusterError(.notFound, "\(cause); " + self.archive.advice(on: group))
   }
 
+  /// Replays the plans of several groups, and writes them as the backup of a host.
+  ///
+  /// - Parameters:
+  ///   - failures: The reasons for the groups that are already known to be unrestorable, by name.
+  ///   - version: The state machine version with which the registry starts new groups.
+  /// - Returns: The states, sorted by the names of their groups.
+  /// - Throws: `HostBackupError` after writing an incomplete backup, if some groups have failed.
   private func write(
     _ plans: [Plan], failures: [String: String], to output: String,
     version: Int? = nil
@@ -149,7 +192,8 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
       createdAt: self.time ?? plans.map(\.reach).max() ?? .epoch,
       machineVersion: version ?? 1, groups: [])
     _ = try await info.write(to: output, on: .of(output)) { directory in
-      let (failures, fault) = (Guarded(failures), Promise<any Error>())
+      let failures = Guarded(failures)
+      let fault = Promise<any Error>()
       var rest = plans[...]
       while !rest.isEmpty {
         let (count, pieces) = try await self.pieces(for: Array(rest))
@@ -157,7 +201,8 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
         rest = rest.dropFirst(count)
         await batch.forEach(atOnce: 4) { plan in
           guard fault.current == nil else { return }
-          let (name, number) = (plan.history.name, plan.history.number)
+          let name = plan.history.name
+          let number = plan.history.number
           do {
             let path = FilePath.joining(directory, HostBackupInfo.Group.file(number))
             let (backup, state) = try await self.backUp(plan, pieces, to: path)
@@ -181,16 +226,18 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     return done.withLock { $0 }.sorted { $0.0.name < $1.0.name }.map(\.1)
   }
 
-  /// Returns the sections that the first so many plans need.
+  /// Collects the sections for as many plans as fit within `sectionsMax`, and for at least one.
   ///
-  /// Those are all plans, unless their sections would take much memory.
+  /// - Returns: The number of plans that are covered, counted from the first, and their sections.
   private func pieces(for plans: [Plan]) async throws -> (count: Int, pieces: Pieces) {
     let numbers = Dictionary(zip(plans.map(\.history.cluster), plans.indices)) { $1 }
-    var (pieces, count, sectionCount) = (Pieces(), plans.count, 0)
+    var pieces = Pieces()
+    var count = plans.count
+    var sectionCount = 0
     var total = plans.reduce(0) { $0 + ($1.base?.byteCount ?? 0) }
     for file in self.archive.logFiles {
       try Task.checkCancellation()
-      // The replay notices if the entries of a file are missing.
+      // Skip an unreadable file here. The replay fails if it needs the entries.
       for section in (try? await self.archive.sections(of: file)) ?? [] {
         guard let number = numbers[section.cluster], plans[number].needs(section) else { continue }
         total += section.bytes.count
@@ -207,17 +254,21 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     return (count, pieces)
   }
 
+  /// Replays the registry of a host according to a plan, and returns its state.
   func registry(by plan: Plan) async throws -> GroupRegistry {
-    let (pieces, ignore) = (try await self.pieces(for: [plan]).pieces, { (_: Int) in })
+    let pieces = try await self.pieces(for: [plan]).pieces
+    let ignore = { (_: Int) in }
     return try await self.replay(GroupRegistry(), plan, pieces, report: ignore) {
       try await $0.offline.withMachine { registry, _, _ in registry }
     }
   }
 
+  /// Replays one log in a scratch directory, and writes its state as a backup file at `path`.
   private func backUp(_ plan: Plan, _ pieces: Pieces, to path: String) async throws
     -> (BackupInfo, ReplayedBackup.State)
   {
-    let (name, type) = (plan.history.name, self.archive.machine)
+    let name = plan.history.name
+    let type = self.archive.machine
     let directory = Backup.draft(of: FilePath.joining(self.scratch, "\(plan.history.number)"))
     let machine = try self.machine(HostedReplica(group: name, directory: directory), type)
     let result = try await self.replay(machine, plan, pieces, report: self.report) {
@@ -227,6 +278,11 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     return result
   }
 
+  /// Brings `machine` to the state that a plan describes, and then runs `body` with the replay.
+  ///
+  /// - Parameter report: Called with the number of bytes that were read since the last call.
+  /// - Throws: `UnreadableArchive` if a file cannot be read and the archive is not checked yet, or
+  ///   `notFound` if it is.
   private func replay<Other: StateMachine, Value>(
     _ machine: Other, _ plan: Plan, _ pieces: Pieces, report: (Int) -> Void,
     then body: (ArchiveReplay<Other>) async throws -> Value
@@ -250,6 +306,7 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     }
   }
 
+  /// Adds `count` bytes to the progress, and notifies the caller.
   private func report(_ count: Int) {
     guard count > 0 else { return }
     self.bytes.withLock { bytes in

@@ -1,12 +1,12 @@
-/// Why entries are not in the archive.
+/// The reason why the archive is missing entries, for the server's status and log output.
 struct ArchiveFailure: Hashable, Sendable, CustomStringConvertible {
-  /// The reason for a log whose archive was written by another history of its cluster.
+  /// The reason for a log that has diverged from its archive, as after a start from an old copy.
   static let otherHistory: String =
     "the archive has entries that this log lacks, as after a start from an old copy: move the cluster's "
     + "directory of backups aside"
 
   let reason: String
-  /// The group of a host whose log it concerns; `nil` for the server's own log, or for all logs.
+  /// The affected group of a host, or `nil` for the server's own log or for all logs.
   var group: String?
 
   var isOfOtherHistory: Bool { self.reason == Self.otherHistory }

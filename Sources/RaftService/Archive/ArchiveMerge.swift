@@ -2,11 +2,12 @@ import Raft
 import RaftCollections
 import RaftFiles
 
-/// Passes on the writes of all logs of an archive in the order of their times, each once.
+/// Lists the writes of all logs in an archive in time order, each exactly once.
 ///
-/// The times of one log never decrease, so this is a merge of the sections. A file joins it when the merge reaches
-/// its earliest time, and a section has one chunk in memory. Files may overlap, so an entry is left out unless its
-/// index is above the last one of its log.
+/// Timestamps within one log never decrease, so this is a k-way merge of sections. To bound memory,
+/// a file is opened only when the merge reaches its earliest time, and each open section holds one
+/// chunk at a time. Files may overlap, so an entry is skipped unless its index is above the last
+/// one seen in its log.
 struct ArchiveMerge {
   private struct Entry {
     let index: LogIndex
@@ -15,14 +16,14 @@ struct ArchiveMerge {
     let payload: ArchivedPayload
   }
 
-  /// The rest of a section.
+  /// A read position in one section.
   private struct Cursor: Comparable {
     let path: String
     var section: ArchiveSection
-    /// The commands of the chunk that was read last, which are not passed on yet.
+    /// The commands of the current chunk that are not listed yet.
     var entries: ArraySlice<Entry> = []
 
-    /// No entry of it has a lower one.
+    /// The sort key, which is a lower bound for all remaining entries of the section.
     private var key: (Timestamp, UInt64, LogIndex) {
       let next: Entry? = self.entries.first
       return (self.time, self.section.number, next?.index ?? self.section.start)
@@ -34,10 +35,11 @@ struct ArchiveMerge {
     static func == (left: Self, right: Self) -> Bool { left.key == right.key }
   }
 
-  /// How far one log is passed on.
+  /// The progress of the merge in one log.
   private struct Position {
+    /// The lowest index that has not been seen yet.
     var next: LogIndex = 0
-    /// The size of the entries so far of a change that is not complete.
+    /// The total size of the parts so far of a change that spans several entries.
     var partBytes: Int = 0
   }
 
@@ -59,6 +61,7 @@ struct ArchiveMerge {
     }
   }
 
+  /// Passes each write in the range of time to `body`, oldest first.
   mutating func run(_ body: (ArchivedWrite) throws -> Void) async throws {
     var files: [(file: LogArchive.LogFile, time: Timestamp)] = []
     for file in self.archive.logFiles {
@@ -82,6 +85,7 @@ struct ArchiveMerge {
     }
   }
 
+  /// Adds a cursor for each relevant section of a file, or records the file as faulty.
   private mutating func add(_ file: LogArchive.LogFile) async throws {
     do throws(StorageError) {
       for section in try await self.archive.sections(of: file)
@@ -96,7 +100,9 @@ struct ArchiveMerge {
     try Task.checkCancellation()
   }
 
-  /// A chunk that cannot be read ends its section.
+  /// Reads the next chunk into a cursor.
+  ///
+  /// If the chunk cannot be read, this records the fault and skips the rest of the section.
   private mutating func readChunk(of cursor: inout Cursor) async throws {
     let isOfRegistry: Bool = self.archive.isOfHost && cursor.section.number == 0
     do throws(StorageError) {
@@ -128,7 +134,9 @@ struct ArchiveMerge {
     }
   }
 
-  /// Returns `nil` for an entry that is no write, or that another file has had.
+  /// Advances the position of an entry's log, and returns the write that the entry represents.
+  ///
+  /// Returns `nil` for a duplicate from an overlapping file, and for an entry that is not a write.
   private mutating func take(_ entry: Entry, of section: ArchiveSection) -> ArchivedWrite? {
     guard let position = self.positions[section.cluster], entry.index >= position.next else {
       return nil
@@ -152,6 +160,6 @@ struct ArchiveMerge {
 }
 
 extension ArchiveSection {
-  /// None of its remaining entries that has a time has an earlier one.
+  /// A lower bound for the timestamps of the remaining entries, ignoring those that have none.
   var earliestTime: Timestamp { max(self.firstTime, self.previous?.time ?? .epoch) }
 }

@@ -1,11 +1,12 @@
 import Raft
 import RaftConcurrency
 
-/// Tracks how far the logs of a server's replicas can be restored, and reports failures of the archive.
+/// Tracks how far the logs of a server's replicas can be restored, and reports failures of the
+/// archive.
 ///
-/// A step without a failure proves nothing: the server may have lost its leadership, and after a gap nothing new can
-/// be restored until a base is taken. So the archive has recovered only when all logs here can be restored to a time
-/// after the last failure.
+/// A round without an error does not prove that the archive works: the server may have lost its
+/// leadership, and after a gap nothing new can be restored until a base is taken. Recovery is
+/// therefore reported only when every local log can be restored to a time after the last failure.
 final class ArchiveProgress: Sendable {
   /// The parts of the archiver that fail independently.
   enum Stage: CaseIterable {
@@ -14,21 +15,25 @@ final class ArchiveProgress: Sendable {
 
   /// What the status says about the archive.
   struct Summary {
-    /// The seconds for which some replica's log cannot be restored yet.
+    /// The number of seconds by which the least current log's archive lags.
     let age: Int
-    /// Whether an archive of the server's own log is known; otherwise the age counts from the server's start.
+    /// Whether the server's own log is known to have a restorable archive.
+    ///
+    /// If not, `age` counts from the server's start.
     let hasArchive: Bool
     var failure: ArchiveFailure?
   }
 
   private struct State {
     var hasArchive: Bool = false
-    /// Through which time the log of each replica here can be restored, or since when it is known.
+    /// For each local log, the time through which it can be restored.
+    ///
+    /// For a log without an archive, it is the time at which the log was first seen.
     var restorable: [ClusterID: Timestamp] = [:]
-    /// The earliest of those; `nil` before the first round.
+    /// The earliest time in `restorable`, or `nil` before the first round.
     var oldest: Timestamp?
     var failures: [Stage: ArchiveFailure] = [:]
-    /// When a stage has last failed; `nil` once the archive has caught up with that time.
+    /// When a stage last failed, or `nil` once the archive has caught up with that time.
     var failedAt: Timestamp?
   }
 
@@ -44,10 +49,11 @@ final class ArchiveProgress: Sendable {
   /// Whether a round has begun.
   var hasBegun: Bool { self.state.withLock { $0.oldest != nil } }
 
-  /// Notes the beginning of a round; the time from the first one on counts as not archived.
+  /// Records the start of a round, so that the lag counts from the first round until a log is
+  /// archived.
   func begin(at now: Timestamp) { self.state.withLock { $0.oldest = $0.oldest ?? now } }
 
-  /// `nil` before the first round.
+  /// Returns the state of the archive, or `nil` before the first round.
   func summary(at now: Timestamp) -> Summary? {
     self.state.withLock { state in
       state.oldest.map { oldest in
@@ -58,7 +64,7 @@ final class ArchiveProgress: Sendable {
     }
   }
 
-  /// Notes how a stage has ended, and logs the first of several failures and the recovery.
+  /// Records the outcome of a stage, and logs the start and the end of a period of failures.
   func note(_ failure: ArchiveFailure?, of stage: Stage, _ logger: NodeLogger) {
     let now: Timestamp = self.clock.timestamp()
     let (isFirst, hasCaughtUp): (Bool, Bool) = self.state.withLock { state in
@@ -79,12 +85,12 @@ final class ArchiveProgress: Sendable {
     }
   }
 
-  /// Lets the replicas purge what is archived, and notes how far that can be restored.
+  /// Lets the replicas purge their archived entries, and records how far each log can be restored.
   func release(_ replicas: [ArchivedReplica], through ends: [ClusterID: ArchiveSection]) {
     let now: Instant = self.clock.now()
     let time: Timestamp = self.clock.timestamp()
     let former: [ClusterID: Timestamp] = self.state.withLock { $0.restorable }
-    // The rounds before the first that could read the archive count as lost time.
+    // If earlier rounds could not read the archive, the lag counts from the first of them.
     let start: Timestamp = former.isEmpty ? self.state.withLock { $0.oldest } ?? time : time
     var restorable: [ClusterID: Timestamp] = [:]
     for replica in replicas {

@@ -2,11 +2,16 @@ import Raft
 import RaftCodec
 import RaftFiles
 
-/// Opens the files of one cluster's archive as they are needed, and collects what they say about each log.
+/// Reads the files of one cluster's archive on demand, and builds an `ArchivedHistory` for each
+/// log.
 ///
-/// A week has 60,000 files, of which a point needs a few hundred. The reader begins with the descriptions of the
-/// backups and with each server's newest files, and its callers ask for more. It reads no table twice, so an attempt
-/// with few files costs nothing extra if all must be read after all. Files may be deleted meanwhile.
+/// An archive of one week may have 60,000 files, of which a restore needs a few hundred. The reader
+/// starts with the descriptions of the backups and with each server's newest files, and its callers
+/// ask for more. It reads each table only once, so a selective search wastes nothing if all files
+/// must be read after all.
+///
+/// Retention may delete files at any time. A file that has disappeared is ignored, whereas one that
+/// is corrupt or belongs to another cluster is recorded in `faults`.
 final class ArchiveReader {
   /// The directory of a host's scheduled backup.
   struct HostBackup {
@@ -14,9 +19,10 @@ final class ArchiveReader {
     let path: String
     /// The clusters of the groups in its manifest, by their numbers; `nil` without a manifest.
     let clusters: [UInt64: ClusterID?]?
-    /// The names of all groups at its time, also of those that it lacks; `nil` without a manifest.
+    /// The names of all groups that existed then, including those that the backup lacks, or `nil`
+    /// without a manifest.
     let groupNames: Set<String>?
-    /// When it began; `nil` unless a manifest says that it has all groups.
+    /// When the backup began, or `nil` unless its manifest says that it has all groups.
     let completeAt: Timestamp?
     /// The numbers of the groups whose files it has.
     let present: Set<UInt64>
@@ -33,19 +39,21 @@ final class ArchiveReader {
   private(set) var isOfHost: Bool
   /// The files that are corrupt or foreign, with the reasons.
   private(set) var faults: [String] = []
-  /// By the times in their names.
+  /// The scheduled backups of a host, sorted by the times in their names.
   private(set) var hostBackups: [HostBackup] = []
-  /// The clusters of the logs with each number; a recovered group has several.
+  /// The IDs of the logs for each group number; a group that was recovered has several.
   private(set) var clusters: [UInt64: [ClusterID]] = [:]
   /// The positions in `contents.logs` of the files that were read.
   private(set) var readLogs: Set<Int> = []
 
-  /// Whether it reads all of each file.
+  /// Whether to verify the whole content of each file, and not only its table or header.
   private let isChecking: Bool
-  /// The one that the directory is named after, or else that of the first file.
+  /// The cluster that the directory is named after, or else the cluster of the first file read.
   private var cluster: ClusterID?
   private var machine: String?
-  /// Without their bases, which may be read before anything names their logs.
+  /// The histories without their bases.
+  ///
+  /// Bases are kept apart because one may be read before any file has identified its log.
   private var histories: [ClusterID: ArchivedHistory] = [:]
   private var bases: [ClusterID: [ArchivedHistory.Base]] = [:]
   /// The backup files that were opened; `nil` for one that cannot be used.
@@ -53,8 +61,9 @@ final class ArchiveReader {
   private var logFiles: [LogArchive.LogFile] = []
   private var sectionCount: Int = 0
 
+  /// Lists the directory, and reads the newest files and the descriptions of the backups.
   init(_ directory: String, isChecking: Bool, files: any FileSystem) async throws(StorageError) {
-    // It has no real limit, since somebody waits for it and can interrupt it.
+    // The timeout is effectively unlimited, since a person waits for this and can interrupt it.
     let volume = BackupVolume(directory: directory, limit: .seconds(86_400), files: files)
     let contents: ArchiveContents = try await volume.run { try ArchiveContents(of: directory, $0) }
     self.directory = directory
@@ -71,7 +80,9 @@ final class ArchiveReader {
     try await self.readBackups()
   }
 
-  /// Reads all files that are left, except for the backups of other groups than a given one.
+  /// Reads all remaining files.
+  ///
+  /// - Parameter group: If it is given, the backup files of other groups are skipped.
   func readAll(of group: String?) async throws(StorageError) {
     try await self.read(logsAt: Array(self.contents.logs.indices))
     let wanted: Set<UInt64>? = group.map { name in
@@ -84,7 +95,8 @@ final class ArchiveReader {
     }
   }
 
-  /// Reads the tables of the files at these positions of `contents.logs`, unless they were read.
+  /// Reads the tables of the files at these positions in `contents.logs`, skipping those already
+  /// read.
   func read(logsAt positions: [Int]) async throws(StorageError) {
     let logDirectory: String = ArchiveName.directory(beside: self.directory)
     var rest: ArraySlice<Int> = positions.filter { self.readLogs.insert($0).inserted }[...]
@@ -115,7 +127,7 @@ final class ArchiveReader {
     return try await self.describe(path, from: origin, expecting: backup.clusters?[number] ?? nil)
   }
 
-  /// What is known about a log so far.
+  /// Returns what is known about a log so far, including its bases.
   func history(of cluster: ClusterID) -> ArchivedHistory? {
     guard var history = self.histories[cluster] else { return nil }
     for base in self.bases[cluster] ?? [] { history.add(base) }
@@ -123,7 +135,7 @@ final class ArchiveReader {
     return history
   }
 
-  /// What is known so far about the logs with these numbers, or about all.
+  /// Returns what is known so far about the logs with these group numbers, or about all logs.
   func archive(of numbers: Set<UInt64>? = nil) -> LogArchive {
     let clusters: [ClusterID] = (numbers ?? Set(self.clusters.keys)).flatMap {
       self.clusters[$0] ?? []
@@ -157,7 +169,10 @@ final class ArchiveReader {
     }
   }
 
-  /// In a bucket, the manifest may be deleted already or not uploaded yet, and the files are usable without it.
+  /// Reads the manifest of a host's backup, and lists its files.
+  ///
+  /// In a bucket, the manifest may be deleted already or not uploaded yet. The files of the groups
+  /// are usable without it.
   private func readHostBackup(_ name: ScheduledBackup, at path: String) async throws(StorageError) {
     let manifest: String = FilePath.joining(path, HostBackupInfo.fileName)
     let info: HostBackupInfo? = try await self.noting(faultsOf: manifest) {
@@ -165,7 +180,7 @@ final class ArchiveReader {
       try Self.require(info.cluster, toBe: self.cluster, in: path)
       return info
     }
-    // The files are listed last, since they arrive before their manifest.
+    // List the files after reading the manifest, since they are uploaded before it.
     let names: [String]? = try await self.noting(faultsOf: path) {
       try await self.volume.run { try $0.names(in: path) }
     }
@@ -187,6 +202,9 @@ final class ArchiveReader {
         present: Set(present.filter { info == nil || clusters[$0] != nil })))
   }
 
+  /// Reads the header of a backup file once, and registers the file as a base of its log.
+  ///
+  /// Returns `nil` if the file is faulty or gone.
   private func describe(
     _ path: String, from origin: ArchivedHistory.Base.Origin, expecting expected: ClusterID?
   ) async throws(StorageError) -> ArchivedHistory.Base? {
@@ -210,7 +228,8 @@ final class ArchiveReader {
     return base
   }
 
-  /// Returns the sections, unless the file is faulty.
+  /// Adds the sections of a table to the histories and returns them, or records a fault and returns
+  /// `nil`.
   private func add(_ result: Result<ArchiveTable, StorageError>, of path: String)
     -> [ArchiveSection]?
   {
@@ -238,7 +257,9 @@ final class ArchiveReader {
     self.clusters[number, default: []].append(cluster)
   }
 
-  /// Returns `nil` if the file is faulty, or was deleted as too old.
+  /// Runs `read` and returns its result, or `nil` if it fails.
+  ///
+  /// The failure counts as a fault only if the file still exists.
   private func noting<Value>(faultsOf path: String, _ read: () async throws -> Value)
     async throws(StorageError) -> Value?
   {
@@ -251,7 +272,7 @@ final class ArchiveReader {
     }
   }
 
-  /// Returns `nil` if the file was deleted as too old.
+  /// Reads the table of a file with entries, or returns `nil` if the file has been deleted.
   private static func table(at path: String, _ files: any FileSystem, isChecking: Bool)
     -> Result<ArchiveTable, StorageError>?
   {

@@ -2,23 +2,29 @@ import Raft
 import RaftCluster
 import RaftCollections
 
-/// Reads as few files of an archive as prove that they have what a point or a range of time needs.
+/// Finds the files of an archive that a restore point or a range of time needs, without reading
+/// all.
 ///
-/// Names only say where to look: for each log, the search begins at its last backup before the point, and reads on
-/// in the order of the names. The proof comes from the content. A host's registry says which logs are needed, and each
-/// must have a run of entries without a gap that passes the point or ends where the log does. Whatever is not proven,
-/// such as a point that is not in the archive, is left to the caller, who then reads all files.
+/// File names only say where to look. For each log, the search starts at its last backup before the
+/// point and reads on in the order of the names, until the contents *prove* that nothing is
+/// missing. A log is proven once it has a run of entries without a gap that passes the point, or
+/// that ends where the log does. On a host, the registry says which logs are needed.
 ///
-/// The registry does not say exactly when a name passes from one log to another, so nothing is proven near the
-/// replacement or the removal of a group that is asked for.
+/// The search never guesses. If it finds no proof, as for a point that is not in the archive, it
+/// returns `nil` and the caller reads all files. It also gives up near the replacement or removal
+/// of a requested group, since the registry does not say exactly when a name passes from one log to
+/// another.
 ///
-/// No file can prove that there is no later one. The end of a log is therefore the latest that any of these has: the
-/// files that are named after its last backup, and each server's newest by their numbers and by their times.
+/// No file can prove that there is no later one. The end of a log is therefore taken to be the
+/// latest among the files named after its last backup, and each server's newest files by number and
+/// by time.
 struct ArchiveSearch {
-  /// Whether a log is known well enough, given whether all files after its backup are read.
+  /// A test of whether enough of a log is known.
+  ///
+  /// `isAtEnd` is true once all files after the log's backup have been read.
   private typealias Proof = (ArchivedHistory, _ isAtEnd: Bool) async throws -> Bool
 
-  /// By how many seconds a file may be named earlier than the backup that its entries follow.
+  /// How many seconds a file's name may predate the backup that its entries follow.
   private static let margin: Int = 5
 
   /// For how long the log of a group may go on after the registry has dropped the group.
@@ -26,7 +32,7 @@ struct ArchiveSearch {
 
   let reader: ArchiveReader
 
-  /// The logs that a replay needs; `nil` if they are not proven.
+  /// Returns the logs that a replay to `point` needs, or `nil` if they cannot be proven.
   func archive(for point: RestorePoint, group: String?) async throws -> LogArchive? {
     guard self.reader.isOfHost else {
       guard group == nil, try await self.prove([0], at: point) else { return nil }
@@ -48,7 +54,7 @@ struct ArchiveSearch {
     return self.reader.archive(of: numbers.union([0]))
   }
 
-  /// The logs that have all entries in a range of time; `nil` if they are not proven.
+  /// Returns the logs with all entries in a range of time, or `nil` if they cannot be proven.
   func archive(for times: ClosedRange<Timestamp>, group: String?) async throws -> LogArchive? {
     let before: RestorePoint = .time(times.lowerBound - .nanoseconds(1))
     let isCovered: Bool = try await self.search([0], from: before, through: times.upperBound) {
@@ -68,14 +74,15 @@ struct ArchiveSearch {
       return nil
     }
     numbers.formUnion(first.numbers(of: group))
-    // Only their logs have the names of the groups that were created and removed within the range.
+    // A group that was both created and removed within the range is in neither registry, so search
+    // every number that was assigned in between.
     numbers.formUnion(stride(from: first.lastNumber + 1, through: last.lastNumber, by: 1))
     var present: [Timestamp: Set<UInt64>] = [:]
     let areCovered: Bool = try await self.search(numbers, from: before, through: times.upperBound) {
       history, isAtEnd in
       if history.number == 0 || history.name != group ?? history.name { return true }
       if history.run(covering: times, isAtEnd: isAtEnd) != nil { return true }
-      // The log of a removed group is whole if it is complete through the removal.
+      // A removed group's log is sufficient if it is complete through the removal.
       guard (try? last.group(history.name))?.number != history.number, history.hasStatedEnd,
         let run = history.run(covering: times, isAtEnd: true)
       else { return false }
@@ -95,10 +102,12 @@ struct ArchiveSearch {
     return try await self.reader.archive(of: [0]).registry(at: point)
   }
 
-  /// The registry at a point; `nil` unless its groups are the only logs that a name, or any name, has around then.
+  /// Returns the registry at a point, unless a requested name was changing hands around that time.
   ///
-  /// A successor gets its number long before its name, and the archived registry may end between the two. The log
-  /// of a replaced or removed group ends only after the registry's entry.
+  /// In that case the registry alone cannot say which log has the name, and the result is `nil`. A
+  /// successor gets its number long before its name, and the archived registry may end between the
+  /// two. Also, the log of a replaced or removed group continues briefly after the registry's
+  /// entry.
   private func steadyRegistry(at point: RestorePoint, for group: String?) async throws
     -> GroupRegistry?
   {
@@ -122,6 +131,8 @@ struct ArchiveSearch {
       .map(\.number)
   }
 
+  /// Reads files until the logs with these numbers are proven at a point, and returns whether they
+  /// are.
   private func prove(_ numbers: Set<UInt64>, at point: RestorePoint, allowingEmpty: Bool = false)
     async throws -> Bool
   {
@@ -134,7 +145,8 @@ struct ArchiveSearch {
     }
   }
 
-  /// Reads on from the last backup of each log before a point, and returns whether all logs are proven.
+  /// Reads on from each log's last backup before a point, and returns whether all logs pass
+  /// `isProven`.
   ///
   /// - Parameter last: The end of a range of time that begins at the point.
   private func search(
@@ -156,14 +168,14 @@ struct ArchiveSearch {
         if try await isProven(history, isAtEnd) {
           open[number] = nil
         } else if last != nil, let base = point.time.flatMap(history.lastBase(continuing:)) {
-          // A log that has become idle goes on only after the last backup with its last entry.
+          // If a later backup continues the run, the log was idle until then, so skip ahead to it.
           open[number] = base.origin
         }
       }
       guard let time = open.values.map(\.time).min() else { return true }
       guard !isAtEnd else { return false }
       position = max(position, logs.partitioningIndex { $0.time >= time - Self.margin })
-      // The steps grow, so that the proofs of many logs cost little beside the reading.
+      // Read ever more files per step, so that testing many logs costs little next to the reading.
       let step: Range<Int> = (position..<logs.count).prefix(max(4, readCount / 8))
       try await self.reader.read(logsAt: Array(step))
       position = step.upperBound
@@ -175,27 +187,32 @@ struct ArchiveSearch {
     return false
   }
 
-  /// After a clock was set back, the last files of a server are anywhere among those with its last number.
+  /// Reads all files that share a backup number of at least `first` with a server's newest files.
+  ///
+  /// After a clock was set back, a server's last files may have any time in their names.
   private func readNewestDirectories(from first: Int) async throws(StorageError) {
     let logs: [ArchiveName] = self.reader.contents.logs
     let numbers = Set<Int>(ArchiveContents.newest(among: logs).map(\.number).filter { $0 >= first })
     try await self.reader.read(logsAt: logs.indices.filter { numbers.contains(logs[$0].number) })
   }
 
-  /// A group that was recovered has several logs, among which only all files can decide.
+  /// Returns the history of a group number, or `nil` unless it has exactly one.
+  ///
+  /// A recovered group has several logs, and choosing among them requires all files.
   private func onlyHistory(of number: UInt64) -> ArchivedHistory? {
     guard let clusters = self.reader.clusters[number], clusters.count == 1 else { return nil }
     return self.reader.history(of: clusters[0])
   }
 
-  /// Where the files begin that lead a log to a point.
+  /// Returns the backup number and the time from which to read files in order to bring a log to a
+  /// point.
   private func start(of number: UInt64, before point: RestorePoint) async throws(StorageError)
     -> ArchivedHistory.Base.Origin
   {
     try await self.readLastBase(of: number, before: point)
     let bases = self.onlyHistory(of: number)?.bases.filter { $0.isAtOrBefore(point) } ?? []
     if let last = bases.latest { return last.origin }
-    // A new group begins after the last backup that has only older ones.
+    // A group without a backup was created after the last backup that has only lower group numbers.
     let former: ScheduledBackup? = self.reader.hostBackups.last { backup in
       guard let began = backup.completeAt, began <= point.time ?? began else { return false }
       return number > 0 && backup.clusters?.keys.allSatisfy { $0 < number } == true
@@ -203,16 +220,17 @@ struct ArchiveSearch {
     return ArchivedHistory.Base.Origin(number: former?.number ?? 0, time: former?.time ?? 0)
   }
 
-  /// Finds a group's last file before a point among the host's backups, by bisection.
+  /// Finds and reads a group's last backup file before a point, by binary search in the host's
+  /// backups.
   private func readLastBase(of number: UInt64, before point: RestorePoint)
     async throws(StorageError)
   {
     let backups = self.reader.hostBackups.filter { $0.present.contains(number) }
     var rest: Range<Int> = backups.indices
-    // The newest comes first, since it is the one for the end, and for every point of an idle group.
+    // Try the newest first. It is the right one for the end, and for any point of an idle group.
     var position: Int = rest.upperBound - 1
     while !rest.isEmpty {
-      // A file that is gone was among the oldest.
+      // Retention deletes the oldest files, so a missing one counts as before the point.
       let base = try await self.reader.base(of: number, in: backups[position])
       let isBefore: Bool = base?.isAtOrBefore(point) ?? true
       rest = isBefore ? position + 1..<rest.upperBound : rest.lowerBound..<position
@@ -222,7 +240,7 @@ struct ArchiveSearch {
 }
 
 extension GroupRegistry {
-  /// The numbers of its groups, or of the one with a name.
+  /// Returns the numbers of the groups that are not being removed, or only of the one named `name`.
   func numbers(of name: String?) -> Set<UInt64> {
     Set(self.groups.filter { !$1.isBeingRemoved && $0 == name ?? $0 }.map { $1.number })
   }

@@ -1,19 +1,22 @@
 import Raft
 import RaftFiles
 
-/// What a round of the ``LogArchiver`` finds in its directory.
+/// The state of the backup directory at the start of a round of the ``LogArchiver``.
 ///
-/// It lists only the directories of the backups and of the ends, so its cost does not grow with the archived entries.
+/// The survey does not list the subdirectories with entries, so its cost does not grow with the
+/// size of the archive.
 struct ArchiveSurvey: Sendable {
   /// The number of the newest scheduled backup that is known.
   let number: Int
   /// The newest complete backup in the directory.
   let newestBackup: ScheduledBackup?
+  /// Whether the directory has exactly one complete backup.
   let hasSoleBackup: Bool
+  /// Whether a backup is being written, or a crash has left a partial one.
   let hasUnfinishedBackup: Bool
   /// The files of ends; with an upload, only those of this server.
   let files: EndFiles
-  /// `nil` without an upload.
+  /// This server's upload records, or `nil` if the schedule has no upload.
   let records: UploadRecords.Listing?
 
   /// Reads the directory, and removes the unfinished files of this server.
@@ -43,20 +46,23 @@ struct ArchiveSurvey: Sendable {
     self.hasUnfinishedBackup = backupNames.contains { $0.hasSuffix(".partial") }
   }
 
-  /// The files from which the archive continues.
+  /// The files of ends from which archiving may continue.
   ///
-  /// With an upload, a file without a record describes entries that were never uploaded, and never will be.
+  /// With an upload, a file without a record is left out. The entries that it describes were never
+  /// uploaded, and never will be.
   var usableFiles: EndFiles {
     guard let records else { return self.files }
     return self.files.including(records.uploadedEnds + [records.pendingEnd].compactMap(\.self))
   }
 
+  /// Reads the tables of the files of ends, and deletes this server's own corrupt ones.
   private static func readEnds(
     among names: [String], in directory: BackupDirectory, known: EndFiles, _ files: any FileSystem
   ) throws -> EndFiles {
     var names: [String] = names
     var tables: EndFiles = [:]
-    // Another server may replace its file after the listing. A cached listing may go on showing the old one.
+    // Another server may replace its file after the listing. A cached listing may go on showing the
+    // old one.
     for _ in 0..<3 {
       var hasMissedFile: Bool = false
       for text in names where text.hasSuffix(".end") {
@@ -66,7 +72,7 @@ struct ArchiveSurvey: Sendable {
         let path: String = name.path(in: directory.logs)
         do { tables[name] = try known[name] ?? files.archiveTable(at: path) } catch is StorageError
         {
-          // Without its ends, entries are archived again or get a new base.
+          // A lost file of ends only means that entries are archived again, or get a new base.
           if name.node == directory.node { try files.remove(path) }
         } catch let error as FileError where error.code == .notFound {
           hasMissedFile = true

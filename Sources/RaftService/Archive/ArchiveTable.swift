@@ -2,12 +2,16 @@ import Raft
 import RaftCodec
 import RaftFileStore
 
-/// An entry of a log with its time, which together tell it from that of another history.
+/// The position and the timestamp of a log entry.
+///
+/// Two diverged copies of a cluster can have different entries with the same log ID. The timestamp
+/// tells them apart.
 struct ArchiveMark: Hashable, Sendable {
   let logID: LogID
-  /// The epoch if it is unknown.
+  /// The entry's timestamp, or the epoch if it is unknown.
   var time = Timestamp.epoch
 
+  /// Returns whether both may denote the same entry; an unknown time matches any time.
   func matches(_ other: ArchiveMark) -> Bool {
     self.logID == other.logID && (self.time == other.time || min(self.time, other.time) == .epoch)
   }
@@ -28,7 +32,8 @@ extension [EntrySlice] {
     return writer.takeBytes()
   }
 
-  /// Decodes a chunk; `nil` unless its entries begin with the range, follow each other and stay within it.
+  /// Decodes a chunk, or returns `nil` unless its entries are consecutive, start at the lower bound
+  /// of `indexes` and stay within it.
   init?(chunk: [UInt8], within indexes: Range<LogIndex>) {
     self = []
     var reader = ByteReader(chunk)
@@ -43,9 +48,10 @@ extension [EntrySlice] {
 }
 
 extension Timestamp {
-  /// Through which time a log is complete, given two statements and the times of their last entries.
+  /// Combines two claims about the time through which a log is complete.
   ///
-  /// A newer entry ends what was stated before it, since the clocks may have been set back meanwhile.
+  /// Each claim comes with the time of the last entry on which it was based. The one with the newer
+  /// entry wins, even if it claims less, since the clocks may have been set back in between.
   static func completeThrough(
     _ first: (through: Timestamp, last: Timestamp), _ second: (through: Timestamp, last: Timestamp)
   ) -> Timestamp {
@@ -53,7 +59,9 @@ extension Timestamp {
   }
 }
 
-/// Consecutive entries of one log in a file of the archive; without any, it says where that log ends.
+/// Describes consecutive entries of one log in an archive file.
+///
+/// A section without entries is an *end*: it records how far its log is archived.
 struct ArchiveSection: Hashable, Sendable {
   /// The number and the name of a host's group; 0 and empty for a server or a registry.
   let number: UInt64
@@ -62,30 +70,38 @@ struct ArchiveSection: Hashable, Sendable {
   /// The entry before the first; `nil` at the beginning of the log.
   var previous: ArchiveMark?
   var last: ArchiveMark
-  /// The first time of its entries that is not the epoch.
+  /// The timestamp of the first entry that has one, or the epoch if none has.
   var firstTime = Timestamp.epoch
-  /// No later command has this time or an earlier one.
+  /// The time through which the log is complete: every later command has a later timestamp.
   var completeThrough = Timestamp.epoch
-  /// After a gap: the entry that a full backup must at least have.
+  /// After a gap, the index that a base must reach before the log can be restored again.
   var missingBase: LogIndex?
-  /// The entries of the whole log that an operator has skipped, since that is decided after them.
+  /// The indexes in the whole log that an operator has decided to skip.
+  ///
+  /// They are not limited to this section, because the decision comes after the entry.
   var skipped: [LogIndex] = []
-  /// Where its chunks are in the file.
+  /// The byte range of the section's chunks in the file.
   var bytes = 0..<0
 
-  /// The index of its first entry, and the one after its last.
+  /// The index of the first entry.
   var start: LogIndex { self.previous?.logID.index.next ?? 0 }
+  /// The index after the last entry.
   var end: LogIndex { self.last.logID.index.next }
   /// The time through which its log is archived.
   var reach: Timestamp { max(self.completeThrough, self.last.time) }
 
+  /// The end that follows this section, which is also an empty section that continues it.
   var withoutEntries: ArchiveSection {
     var end = self
-    (end.previous, end.firstTime, end.skipped, end.bytes) = (self.last, .epoch, [], 0..<0)
+    end.previous = self.last
+    end.firstTime = .epoch
+    end.skipped = []
+    end.bytes = 0..<0
     return end
   }
 
-  /// What two servers together know about the end of a log.
+  /// Combines two servers' ends of the same log, preferring the later one and then one without a
+  /// gap.
   func merged(with other: ArchiveSection) -> ArchiveSection {
     var end =
       other.end > self.end || other.end == self.end && other.missingBase == nil ? other : self
@@ -95,15 +111,19 @@ struct ArchiveSection: Hashable, Sendable {
   }
 }
 
-/// The end of a file of the archive, which describes the chunks before it; FORMATS.md has the layout.
+/// The footer of an archive file, which indexes the chunks of entries before it.
+///
+/// A reader can learn what a file contains from the table alone. The table and each chunk have
+/// their own checksum. FORMATS.md describes the layout.
 struct ArchiveTable: Hashable, Sendable {
-  /// Returns so many bytes of the file from an offset on.
+  /// A function that reads `count` bytes of the file at `offset`.
   typealias Read = (_ count: Int, _ offset: Int) throws -> [UInt8]
 
-  /// An earlier file of ends, which a later one repeats by reference; see ``EndEncoder``.
+  /// A reference to an earlier file of ends, whose sections this table inherits; see
+  /// ``EndEncoder``.
   struct Baseline: Hashable, Sendable {
     let name: ArchiveName
-    /// How many of its first sections the time applies to.
+    /// The number of leading sections in that file to which `completeThrough` applies.
     let count: Int
     /// The time through which the logs of those sections are now complete.
     let completeThrough: Timestamp
@@ -111,13 +131,13 @@ struct ArchiveTable: Hashable, Sendable {
 
   /// The byte 0xF5, then `LOG`.
   static let magic: [UInt8] = [0xF5, 0x4C, 0x4F, 0x47]
-  /// Only a table with a baseline has this version.
+  /// The newest format version, which is written only for a table with a baseline.
   static let version: UInt8 = 2
-  /// The length of a chunk or the table, and its checksum.
+  /// The size of a *seal*: the length and the checksum of a chunk or of the table.
   private static let sealSize = 8
-  /// A longer table is not read; this has room for half a million groups.
+  /// The size above which a table counts as corrupt; it allows for half a million groups.
   private static let tableBytesMax: Int = 256 << 20
-  /// A longer chunk is not read; a write has at most a gibibyte.
+  /// The size above which a chunk counts as corrupt; a single write has at most 1 GiB.
   private static let chunkBytesMax: Int = (1 << 30) + (64 << 20)
 
   /// The cluster of the servers or hosts.
@@ -128,6 +148,7 @@ struct ArchiveTable: Hashable, Sendable {
   var sections: [ArchiveSection] = []
   var baseline: Baseline?
 
+  /// Returns the length and the checksum of `bytes`, encoded.
   static func seal(of bytes: [UInt8]) -> [UInt8] {
     var writer = ByteWriter()
     writer.write(UInt32(bytes.count))
@@ -135,6 +156,7 @@ struct ArchiveTable: Hashable, Sendable {
     return writer.takeBytes()
   }
 
+  /// The encoded table, followed by its seal.
   var encoded: [UInt8] {
     var writer = ByteWriter()
     func write(_ text: String) {
@@ -177,7 +199,8 @@ extension ArchiveTable {
     guard Self.magic.starts(with: try read(min(size, Self.magic.count), 0)) else {
       throw StorageError(.foreign, "\(path) is not a file of a log archive")
     }
-    let (corrupt, end) = (Self.corruption(of: path), size - Self.sealSize)
+    let corrupt = Self.corruption(of: path)
+    let end = size - Self.sealSize
     guard end > Self.magic.count else { throw corrupt }
     let seal = try read(Self.sealSize, end)
     guard case let start = try end - Self.length(in: seal),
@@ -191,6 +214,7 @@ extension ArchiveTable {
     self = table
   }
 
+  /// Decodes a table, or returns `nil` if it is inconsistent or points beyond `chunksEnd`.
   private init?(decoding bytes: [UInt8], chunksEnd: Int) throws(CodecError) {
     var reader = ByteReader(bytes, in: 1..<bytes.count)
     let what = "the table"
@@ -207,28 +231,34 @@ extension ArchiveTable {
       return all
     }
     self.isOfHost = try reader.readUInt8(what) != 0
-    (self.cluster, self.machine) = try (reader.readClusterID(), text())
+    self.cluster = try reader.readClusterID()
+    self.machine = try text()
     if bytes[0] == Self.version {
       guard let name = ArchiveName(try text()), name.kind == .end else { return nil }
       self.baseline = try Baseline(
         name: name, count: Int(reader.readUInt32(what)), completeThrough: time())
     }
     while reader.remaining > 0 {
-      let (number, name, cluster) = try (reader.readUInt64(what), text(), reader.readClusterID())
-      let (previous, last) = try (reader.readOptionalLogID(), reader.readLogID())
+      let number = try reader.readUInt64(what)
+      let name = try text()
+      let cluster = try reader.readClusterID()
+      let previous = try reader.readOptionalLogID()
+      let last = try reader.readLogID()
       let previousTime = try time()
       var section = try ArchiveSection(
         number: number, name: name, cluster: cluster,
         previous: previous.map { ArchiveMark(logID: $0, time: previousTime) },
         last: ArchiveMark(logID: last, time: time()), firstTime: time(), completeThrough: time())
-      let (start, end) = try (reader.readUInt64(what), reader.readUInt64(what))
+      let start = try reader.readUInt64(what)
+      let end = try reader.readUInt64(what)
       guard start <= end, end <= chunksEnd, section.start <= section.end,
         section.end.rawValue < 1 << 62,
         (start == end) == (section.start == section.end), name.utf8.count <= 256,
         self.machine.utf8.count <= 64
       else { return nil }
       section.bytes = Int(start)..<Int(end)
-      (section.missingBase, section.skipped) = try (indexes().first, indexes())
+      section.missingBase = try indexes().first
+      section.skipped = try indexes()
       self.sections.append(section)
     }
   }
@@ -242,7 +272,8 @@ extension ArchiveTable {
     return Int(try reader.readUInt32("a length"))
   }
 
-  /// The content of the chunk at the beginning of a range, and where it ends.
+  /// Reads the chunk at the start of `range`, and returns its content and end offset, or `nil` if
+  /// it is corrupt.
   fileprivate static func chunk(in range: Range<Int>, _ read: Read) throws -> ([UInt8], end: Int)? {
     guard case let start = range.lowerBound + Self.sealSize, start < range.upperBound,
       case let seal = try read(Self.sealSize, range.lowerBound),
@@ -253,9 +284,10 @@ extension ArchiveTable {
     return (bytes, end)
   }
 
-  /// The bytes in a range, if they match their seal.
+  /// Reads the bytes in a range, or returns `nil` if they do not match their seal.
   ///
-  /// A long range is first checked in pieces, so that a corrupt length takes no memory.
+  /// A long range is first checked in pieces, so that a corrupt length cannot cause a huge
+  /// allocation.
   private static func content(in range: Range<Int>, sealedBy seal: [UInt8], _ read: Read) throws
     -> [UInt8]?
   {
@@ -275,7 +307,10 @@ extension ArchiveTable {
 }
 
 extension ArchiveSection {
-  /// Takes the entries of its first chunk, and checks that they are the ones that it describes.
+  /// Reads the section's first chunk, removes it from the section, and returns its entries.
+  ///
+  /// - Throws: `StorageError` if the chunk is corrupt, or its entries are not those that the
+  ///   section describes.
   mutating func takeChunk(of path: String, read: ArchiveTable.Read) throws -> [EntrySlice] {
     let corrupt = ArchiveTable.corruption(of: path)
     guard let (bytes, end) = try ArchiveTable.chunk(in: self.bytes, read) else { throw corrupt }

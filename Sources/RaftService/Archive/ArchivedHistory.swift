@@ -1,9 +1,16 @@
 import Raft
 
-/// What an archive has of one log: its backups, and the runs of entries without a gap.
+/// What an archive contains of one log: its backups, and its runs of consecutive entries.
+///
+/// The sections of a log are spread over many files, and may overlap or leave gaps. The history
+/// merges them into maximal *runs*. A point can be restored only if it lies in a run that starts at
+/// index 0, or at or after a backup within a run.
+///
+/// Add all sections and bases, and call `settle()` before asking for ranges or plans.
 struct ArchivedHistory: Sendable {
+  /// A backup file from which a replay can start.
   struct Base: Sendable {
-    /// The number and the seconds in the name of its file or directory.
+    /// The backup number and the time, in seconds since 1970, in the name of a file or directory.
     struct Origin: Sendable {
       let number: Int
       let time: Int
@@ -13,17 +20,20 @@ struct ArchivedHistory: Sendable {
     let createdAt: Timestamp
     let path: String
     let byteCount: Int
+    /// The last entry that the backup includes.
     let mark: ArchiveMark
-    /// From when on its log is known to have had this state.
+    /// The earliest time at which the log is known to have had this state.
     let time: Timestamp
 
     init(_ path: String, _ meta: SnapshotMeta, _ header: BackupHeader, from origin: Origin) {
       self.origin = origin
       self.createdAt = header.createdAt
-      (self.path, self.byteCount) = (path, Int(header.byteCount))
+      self.path = path
+      self.byteCount = Int(header.byteCount)
       self.mark = ArchiveMark(logID: meta.lastLogID, time: meta.timestamp)
-      // After a restore or a recovery, the last time can be from long before that, but the index is the
-      // time in microseconds. Either clock may have been ahead.
+      // After a restore or a recovery, the last timestamp may be much older than the new log. Its
+      // index then encodes the start time in microseconds. That clock may have been ahead, so the
+      // time is capped at the creation of the backup.
       let index = meta.lastLogID.index.rawValue
       let start = index < UnsafeRecovery.indexMin ? .epoch : Timestamp.epoch + .microseconds(index)
       self.time =
@@ -40,53 +50,68 @@ struct ArchivedHistory: Sendable {
     }
   }
 
-  /// The entries from `start` up to `end`; the states before and after each of them follow from each other.
+  /// Consecutive archived entries, from `start` up to but excluding `end`.
+  ///
+  /// A backup alone forms an empty run.
   struct Run: Sendable {
     let start: LogIndex
     var end: LogIndex
+    /// The timestamp of the first entry that has one, or the epoch if none has.
     var firstTime = Timestamp.epoch
     var lastTime: Timestamp
+    /// The time through which the log is known to have no further command.
     var completeThrough = Timestamp.epoch
-    /// The earliest time that is known of its entries and the one before them.
+    /// The earliest known timestamp among the entries and the one before them.
     var earliestTime: Timestamp?
-    /// Whether its log has no earlier entries, since it begins with entry 0 or with a restored backup.
+    /// Whether its log has no earlier entries, since it begins with entry 0 or with a restored
+    /// backup.
     var isFirst: Bool
 
-    /// The next entry may have the time of the last one.
+    /// The latest time whose state the run determines.
+    ///
+    /// The next entry may share the last one's timestamp, so that time itself counts only if
+    /// `completeThrough` covers it.
     var until: Timestamp { max(self.completeThrough, self.lastTime - .nanoseconds(1)) }
 
-    /// Returns `false` if there is a gap before the other.
+    /// Merges a run that starts within this one or directly after it, or returns `false` for any
+    /// other.
     mutating func extend(by other: Run) -> Bool {
       guard (self.start...self.end).contains(other.start) else { return false }
       if self.firstTime == .epoch { self.firstTime = other.firstTime }
       self.isFirst = self.isFirst || other.isFirst
       self.completeThrough = Timestamp.completeThrough(
         (self.completeThrough, self.lastTime), (other.completeThrough, other.lastTime))
-      (self.end, self.lastTime) = (max(self.end, other.end), max(self.lastTime, other.lastTime))
+      self.end = max(self.end, other.end)
+      self.lastTime = max(self.lastTime, other.lastTime)
       self.earliestTime = [self.earliestTime, other.earliestTime].compactMap(\.self).min()
       return true
     }
   }
 
-  /// How a point is reached.
+  /// The backup and the entries that a replay needs in order to reach a restore point.
   struct Plan: Sendable {
     let history: ArchivedHistory
-    /// `nil` if the log is applied from its beginning.
+    /// The backup to start from, or `nil` to apply the log from index 0.
     let base: Base?
-    /// The index and the time beyond which no entry is applied.
-    let (end, time): (LogIndex, Timestamp)
+    /// The index of the first entry that is not applied.
+    let end: LogIndex
+    /// The latest timestamp of an entry that is applied.
+    let time: Timestamp
     /// The time through which the run is complete.
     let reach: Timestamp
 
+    /// The index of the first entry to apply.
     var start: LogIndex { self.base?.mark.logID.index.next ?? 0 }
 
-    /// Whether the section has an entry to apply, or the first one that is too late.
+    /// Returns whether a section has an entry to apply, or the first entry after `time`, which ends
+    /// the replay.
     func needs(_ section: ArchiveSection) -> Bool {
       max(section.start, self.start) < min(section.end, self.end)
         && section.previous?.time ?? .epoch <= self.time
     }
   }
 
+  /// The group's number, or 0 for a standalone server or a registry.
   let number: UInt64
   let name: String
   let cluster: ClusterID
@@ -94,11 +119,13 @@ struct ArchivedHistory: Sendable {
   private var runs: [Run] = []
   /// The highest index at which a server has stated that the log ends.
   private var statedEnd: LogIndex?
-  /// The latest time through which it was archived as a log, whatever its backups have.
+  /// The latest time through which sections cover the log, ignoring backups.
   private(set) var loggedThrough: Timestamp = .epoch
 
   init(number: UInt64, name: String, cluster: ClusterID) {
-    (self.number, self.name, self.cluster) = (number, name, cluster)
+    self.number = number
+    self.name = name
+    self.cluster = cluster
   }
 
   mutating func add(_ section: ArchiveSection) {
@@ -127,7 +154,7 @@ struct ArchivedHistory: Sendable {
         earliestTime: base.mark.time, isFirst: base.mark.isRestoredBackup))
   }
 
-  /// Joins the runs, after everything is added.
+  /// Sorts the bases and merges adjacent runs; call it after everything is added.
   mutating func settle() {
     self.bases.sort { $0.mark.logID.index < $1.mark.logID.index }
     for run in exchange(&self.runs, with: []).sorted(by: { $0.start < $1.start })
@@ -136,18 +163,19 @@ struct ArchivedHistory: Sendable {
     }
     // Clocks that were set back can stamp entries after a gap with times that had seemed complete.
     for (index, next) in zip(self.runs.indices, self.runs.dropFirst()) {
-      let (run, time) = (
-        self.runs[index], next.firstTime == .epoch ? next.lastTime : next.firstTime
-      )
+      let run = self.runs[index]
+      let time = next.firstTime == .epoch ? next.lastTime : next.firstTime
       if run.lastTime < time, time <= run.completeThrough {
         self.runs[index].completeThrough = .epoch
       }
     }
   }
 
+  /// The ranges that can be restored, oldest first.
   var ranges: [LogArchive.Range] { self.runs.compactMap(self.range) }
 
-  /// The time of its newest state that can be restored, from the log or from a backup; `nil` if that is unknown.
+  /// The time of the newest state that can be restored, from the log or from a backup, or `nil` if
+  /// it is unknown.
   var newestTime: Timestamp? {
     // A group that was never written has no range of times, but its log is known to be complete.
     let end: [Timestamp] = self.unreachableEnd == nil ? [self.reach] : []
@@ -156,7 +184,8 @@ struct ArchivedHistory: Sendable {
     return times.filter { $0 != .epoch }.max()
   }
 
-  /// The last entry that is known to have been archived, if no backup leads to it.
+  /// The index of the last archived entry if it cannot be restored, because it follows a gap
+  /// without a base.
   var unreachableEnd: LogIndex? {
     self.runs.last.flatMap { self.range(of: $0) == nil ? $0.end.previous : nil }
   }
@@ -165,6 +194,7 @@ struct ArchivedHistory: Sendable {
     self.bases.filter { (run.start...run.end).contains($0.mark.logID.index.next) }
   }
 
+  /// Returns the restorable part of a run, or `nil` if the run has no starting state.
   private func range(of run: Run) -> LogArchive.Range? {
     let bases = self.bases(in: run)
     guard let first = run.start == 0 ? 0 : bases.first?.mark.logID.index,
@@ -176,11 +206,12 @@ struct ArchivedHistory: Sendable {
       times: since != .epoch && since <= run.until ? since...run.until : nil)
   }
 
-  /// `nil` if the point is in none of its ranges.
+  /// Returns the plan for a point, or `nil` if the point is in none of the restorable ranges.
   func plan(for point: RestorePoint) -> Plan? {
     for run in point == .end ? self.runs.suffix(1) : self.runs[...] {
       guard let range = self.range(of: run) else { continue }
-      var (end, time) = (run.end, Timestamp(nanoseconds: .max))
+      var end = run.end
+      var time = Timestamp(nanoseconds: .max)
       switch point {
       case .time(let target) where range.times?.contains(target) == true: time = target
       case .index(let index) where range.entries.contains(index): end = index.next
@@ -194,7 +225,7 @@ struct ArchivedHistory: Sendable {
     return nil
   }
 
-  /// The plan for a group that exists at a time before its first entry with a time.
+  /// Returns a plan for the group's initial state, if `time` precedes its first timestamped entry.
   func emptyPlan(at time: Timestamp) -> Plan? {
     guard let run = self.runs.first, run.start == 0,
       time < run.firstTime || run.firstTime == .epoch && time <= run.completeThrough
@@ -203,7 +234,7 @@ struct ArchivedHistory: Sendable {
   }
 }
 
-// What the files that were read so far prove, whatever the others have.
+// Conclusions that hold even if only some of the archive's files have been read.
 extension ArchivedHistory {
   /// The time through which its last run is complete.
   var reach: Timestamp { self.runs.last.map { max($0.until, $0.lastTime) } ?? .epoch }
@@ -220,10 +251,11 @@ extension ArchivedHistory {
     return run.start == run.end && !self.hasStatedEnd
   }
 
-  /// Whether no further file can change which entries a time has.
+  /// Returns whether the files read so far determine the state at `time`, whatever the others
+  /// contain.
   ///
-  /// A later entry proves that. A statement that the log is complete through the time does so only at the log's
-  /// end, since the clocks may have been set back after it.
+  /// A later entry proves that. A statement that the log is complete through the time does so only
+  /// at the log's end, since the clocks may have been set back after it.
   ///
   /// - Parameter allowingEmpty: Whether the time may be before the first entry.
   func proves(_ time: Timestamp, allowingEmpty: Bool) -> Bool {
@@ -235,7 +267,7 @@ extension ArchivedHistory {
     return time < run.lastTime || run.end == self.runs.last?.end && self.hasStatedEnd
   }
 
-  /// The run that has all entries in a range of time.
+  /// Returns the run that has all entries in a range of time, if there is one.
   ///
   /// - Parameter isAtEnd: Whether the last run is known to end where the archived log does.
   func run(covering times: ClosedRange<Timestamp>, isAtEnd: Bool) -> Run? {
@@ -249,13 +281,14 @@ extension ArchivedHistory {
     }
   }
 
-  /// The last base that the entries after a time lead to without a gap.
+  /// Returns the latest base in the run that was current at `time`.
   func lastBase(continuing time: Timestamp) -> Base? {
     let run: Run? = self.runs.last { $0.isFirst || $0.earliestTime.map { $0 <= time } == true }
     return run.flatMap { self.bases(in: $0).latest }
   }
 
-  /// The entries before and between its runs that may have times in a range.
+  /// Returns the gaps before and between the runs whose missing entries may fall into a range of
+  /// time.
   func gaps(within times: ClosedRange<Timestamp>) -> [ArchiveCoverage.Gap] {
     var gaps: [ArchiveCoverage.Gap] = []
     var after: Timestamp?
@@ -274,14 +307,16 @@ extension ArchivedHistory {
 }
 
 extension ArchiveMark {
-  /// Whether a restored log begins after it; in any other log, term 0 has only entry 0.
+  /// Whether this is the position from which a restored log starts.
+  ///
+  /// In any other log, term 0 has only entry 0.
   fileprivate var isRestoredBackup: Bool {
     self.logID.leader.term == 0 && self.logID.index.rawValue >= UnsafeRecovery.indexMin
   }
 }
 
 extension [ArchivedHistory.Base] {
-  /// The one with the most entries, and among those the one with the latest name.
+  /// The base with the highest index, and among equals the one with the latest time in its name.
   var latest: ArchivedHistory.Base? {
     self.max { ($0.mark.logID.index, $0.origin.time) < ($1.mark.logID.index, $1.origin.time) }
   }

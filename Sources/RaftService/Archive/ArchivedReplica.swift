@@ -1,20 +1,28 @@
 import Raft
 import RaftCluster
 
-/// A replica whose log is archived, as it was at the beginning of a round.
+/// A view of one replica for the archiver, with its positions as of the start of a round.
+///
+/// It erases the type of the state machine, so that a server, a registry and a host's groups are
+/// archived alike. Only applied entries are archived. Before it continues an archive, the replica
+/// checks that the last archived entry matches its own log, so that the entries of a diverged copy
+/// are never appended to it.
 struct ArchivedReplica: Sendable {
   /// The result of reading entries.
   enum Reading {
-    /// Some entries, from the first that was asked for on.
+    /// A prefix of the requested entries.
     case entries([EntrySlice])
-    /// They are purged, or the replica has stopped; the next round sees that.
+    /// The entries were purged or the replica has stopped, which the next round handles.
     case unavailable
+    /// The entries cannot be archived, for a reason to report.
     case obstacle(String)
   }
 
-  /// Reads entries from an index on, after checking the entry before them if that is given.
+  /// A function that reads entries from `first` on, after checking that the log matches `previous`,
+  /// if that is given.
   typealias Source = (_ first: LogIndex, _ previous: ArchiveMark?) async -> Reading
 
+  /// The group's number, or 0 for a standalone server or a registry.
   let number: UInt64
   let name: String
   let cluster: ClusterID
@@ -24,9 +32,15 @@ struct ArchivedReplica: Sendable {
   private let applied: LogID?
   private let purged: LogID?
   private let membership: Membership?
+  /// On a leader, a time that no command after `applied` will have or precede.
   private let completeThrough: Timestamp?
 
-  /// `nil` for a witness, and for a replica that has no cluster yet or has stopped.
+  /// Captures the current positions of a replica.
+  ///
+  /// Returns `nil` for a witness, and for a replica that has no cluster yet or has failed.
+  ///
+  /// - Parameter isEnding: Whether the group is being removed, so that its log is complete through
+  ///   the present.
   init?(
     _ server: RaftServer<some StateMachine>, number: UInt64 = 0, name: String = "",
     isEnding: Bool = false
@@ -47,29 +61,33 @@ struct ArchivedReplica: Sendable {
     self.backUp = { try await server.backUp(to: $0, on: $1) }
   }
 
-  /// The name of its group; `nil` for a server, and for the registry of a host.
+  /// The name of the group, or `nil` for a standalone server or a registry.
   var group: String? { self.number == 0 ? nil : self.name }
 
-  /// Whether its own log continues the archive by at least one applied entry.
+  /// Returns whether the local log has the entry that follows `end`, and has applied it.
   func continues(_ end: ArchiveSection?) -> Bool {
     let next: LogIndex = end?.end ?? 0
     return self.purged.nextIndex <= next && next < self.applied.nextIndex
   }
 
-  /// Adds the applied entries after the archive's end to a file, and moves that end.
+  /// Writes the applied entries after `end` to an archive file, and advances `end`.
+  ///
+  /// Entries that were purged here are fetched from peers. If no peer has them, the log gets a gap
+  /// and is marked as needing a base.
   ///
   /// - Parameters:
   ///   - isConnected: Whether the server has just reached a majority of its cluster.
-  ///   - peers: Has the entries that this replica lacks, as after it was filled from a snapshot.
+  ///   - peers: The source for entries that this replica lacks, as after it installed a snapshot.
   ///   - skipsEntries: Whether to leave a gap instead, since the entries do not fit the volume.
-  /// - Returns: Why some entries are left for now.
-  /// - Throws: If the file cannot be written.
+  /// - Returns: The reason to report if some entries cannot be archived, or else `nil`.
+  /// - Throws: `StorageError` if the file cannot be written.
   func archive(
     after end: inout ArchiveSection?, to writer: inout ArchiveWriter, isConnected: Bool,
     peers: PeerLogs, skipsEntries: Bool
   ) async throws(StorageError) -> String? {
     guard let applied, applied.index.next >= self.purged.nextIndex else { return nil }
-    // A new leader has not applied the whole log yet.
+    // The archive may be ahead of a new leader that has not applied its whole log yet. Only for a
+    // leader that has caught up does this show a diverged history.
     guard end?.end ?? 0 <= applied.index.next else {
       let (metrics, time) = self.log.progress()
       return isConnected && time != nil && metrics.applied == applied
@@ -85,7 +103,7 @@ struct ArchivedReplica: Sendable {
       try await self.add(to: &section, through: lastMissing.index, from: peers, &writer)
     }
     if let lastMissing, section.next <= lastMissing.index {
-      // What is known about the end before the gap must outlast the next file of ends.
+      // The next file of ends will forget the end before the gap, so keep it in this file.
       if end != nil || !section.bytes.isEmpty { writer.table.sections.append(section) }
       section.last = ArchiveMark(logID: lastMissing)
       section = section.withoutEntries
@@ -110,7 +128,9 @@ struct ArchivedReplica: Sendable {
     return obstacle
   }
 
-  /// The first of the entries that a peer asks for; `nil` unless they are applied here, and of the same history.
+  /// Returns a prefix of the entries that a peer asks for.
+  ///
+  /// Returns `nil` unless they are applied here and the preceding entry matches the peer's.
   func entries(for wanted: ArchiveCall.Entries) async -> [EntrySlice]? {
     guard wanted.log == self.cluster, let applied, wanted.first >= self.purged.nextIndex,
       wanted.first <= min(wanted.last, applied.index),
@@ -123,6 +143,8 @@ struct ArchivedReplica: Sendable {
     return slices
   }
 
+  /// Reads a prefix of the entries from `first` through `last`, after checking `previous` against
+  /// the local log.
   private func entries(from first: LogIndex, after previous: ArchiveMark?, through last: LogIndex)
     async -> Reading
   {
@@ -147,7 +169,7 @@ struct ArchivedReplica: Sendable {
       ? .entries(slices) : .obstacle("the log lacks entry \(first)")
   }
 
-  /// Adds as many of the entries as the other replicas have.
+  /// Extends a section through `last` with as many entries as the other replicas have.
   private func add(
     to section: inout ArchiveSection, through last: LogIndex, from peers: PeerLogs,
     _ writer: inout ArchiveWriter
@@ -162,7 +184,8 @@ struct ArchivedReplica: Sendable {
     }
   }
 
-  /// Continues a section, and returns why it ends before the last entry.
+  /// Extends a section through `last` with entries from `source`, and returns any obstacle that
+  /// stopped it.
   private func add(
     to section: inout ArchiveSection, through last: LogIndex, _ writer: inout ArchiveWriter,
     from source: Source

@@ -3,7 +3,8 @@ import RaftCluster
 
 /// A write in a ``LogArchive``, as far as it can be described without the application's code.
 ///
-/// The log of a state in memory also has the commands that were then rejected, or were repetitions.
+/// For a state in memory, the log also has commands that were rejected or deduplicated when they
+/// were applied.
 public struct ArchivedWrite: Hashable, Sendable {
   /// Where a write came from.
   public enum Kind: String, Hashable, Sendable {
@@ -27,29 +28,33 @@ public struct ArchivedWrite: Hashable, Sendable {
   public let kind: Kind
   /// The name of the operation or of the command's case; `nil` if the entry has none.
   ///
-  /// An entry of a state in SQLite has the changed pages instead of the operation, and so no name. Nor has
-  /// that of a timer, whose operation is in the state.
+  /// An entry for a SQLite state has the changed pages instead of the operation, so it has no name.
+  /// A timer's entry has none either, because its operation is stored in the state.
   public let operation: String?
   /// How many writes it stands for; on SQLite, concurrent writes share an entry.
   public let count: Int
   /// Its size in the log.
   public let byteCount: Int
 
-  /// The last point in time that lacks this write.
+  /// The latest restore point that does not include this write.
   public var pointBefore: RestorePoint { .time(self.time - .nanoseconds(1)) }
 }
 
-/// What the payload of one entry is, by the library's own layouts, which FORMATS.md describes.
+/// Classifies the payload of a log entry without the application's types.
+///
+/// It relies only on the library's own layouts, which FORMATS.md describes.
 enum ArchivedPayload: Equatable {
   case write(ArchivedWrite.Kind, operation: String? = nil, count: Int = 1)
   /// A command of a host's registry that concerns the data of a group.
   case groupChange(group: String, operation: String)
-  /// The beginning of a change that a later entry completes.
+  /// A part of a large change, which a later entry completes.
   case part
   /// The library's own bookkeeping.
   case other
 
-  /// The key of a map whose only value is a map, as operations and the cases of an enum are encoded.
+  /// Decodes only the name of an operation or enum case.
+  ///
+  /// Both are encoded as a map with one key, the name, whose value is another map.
   private struct Name: Decodable {
     private struct Properties: Decodable {
       private enum Keys: CodingKey {}
@@ -66,7 +71,7 @@ enum ArchivedPayload: Equatable {
     }
   }
 
-  /// What precedes a command of a session: the magic, and the byte for a command.
+  /// The prefix of a command in a client session: the magic bytes, and the tag for a command.
   private static let sessionMark: [UInt8] = [0xF5] + Array("SESSION".utf8) + [2]
 
   init(_ payload: ArraySlice<UInt8>, isOfRegistry: Bool) {
@@ -90,7 +95,7 @@ enum ArchivedPayload: Equatable {
     }
     let command: ArraySlice<UInt8> = payload.suffix(reader.count)
     if command.starts(with: Self.sessionMark) {
-      // The session, the serial number, and the last settled one follow.
+      // Also skip the session ID, the serial number and the last settled serial number.
       _ = try? reader.take(Self.sessionMark.count + 3 * 8)
     } else if command.starts(with: Self.sessionMark.dropLast()) {
       self = .other
@@ -104,6 +109,7 @@ enum ArchivedPayload: Equatable {
     }
   }
 
+  /// Classifies an entry with the page changes of one or more SQLite commands.
   private static func change(_ reader: inout PayloadReader) -> Self {
     guard let entry = try? ChangeEntry(from: &reader), !entry.writes.isEmpty else { return .part }
     let bodies: [WriteEnvelope.Body] = entry.writes.filter { $0.kind == .ran }.map(\.envelope.body)
@@ -117,6 +123,7 @@ enum ArchivedPayload: Equatable {
     return .write(areTimers ? .timer : .command, count: bodies.count)
   }
 
+  /// Classifies a command of a host's registry.
   private static func registryCommand(_ reader: inout PayloadReader) -> Self {
     let command: GroupRegistry.Command? = try? reader.decode()
     if case .create(let name, _, _, _, let isRestored)? = command {

@@ -1,47 +1,56 @@
 import Raft
 import RaftFiles
 
-/// Keeps a host's files of ends short, so that idle groups cost a round nothing.
+/// Delta-encodes a host's files of ends, so that idle groups do not enlarge them.
 ///
-/// Each round must say that the logs of idle groups are still complete. So a file usually names an earlier one with
-/// all sections as its *baseline*, gives one time for the logs that have not changed since, and has sections only
-/// for the others. When the repeated sections add up to a part of the baseline, a new baseline is cheaper.
+/// Each round must record that the logs of idle groups are still complete, which would take a
+/// section for each of thousands of groups. Instead, a file usually refers to an earlier file with
+/// all sections, its *baseline*. It gives one time for all logs that have not changed since, and
+/// has sections only for the others. A new baseline is written once the sections of the deltas add
+/// up to a quarter of the number of logs.
 ///
-/// A resolved table never promises more than the ends that were encoded: times are only ever rounded down.
+/// A decoded table never promises more than the ends that were encoded: times are only ever rounded
+/// down.
 struct EndEncoder: Sendable {
-  /// With so few logs, each file has all sections.
+  /// Up to this number of logs, every file has all sections.
   private static let sectionCountMin: Int = 16
-  /// How far the time of a log may be from the usual one; each group has a clock of its own.
+  /// How far an idle log's time may be from the median and still share the common time.
+  ///
+  /// The times differ because each group has its own clock.
   private static let tolerance: Duration = .milliseconds(250)
 
   private struct Baseline {
     let name: ArchiveName
     let sections: [ArchiveSection]
-    /// The first so many sections are those of the logs that the server led.
+    /// The number of leading sections that belong to logs that the server led.
     let ledCount: Int
-    /// The logs that the server has led since.
+    /// The logs that the server has led at any time since the baseline.
     var led: Set<ClusterID>
-    /// How many sections the files since then have had.
+    /// The total number of sections in the files that refer to this baseline.
     var repeatedCount: Int = 0
   }
 
   private var baseline: Baseline?
-  /// The logs in the last table.
+  /// The logs in the last encoded table.
   private var logs: [ClusterID] = []
 
-  /// Whether the file that later ones would refer to is still there.
+  /// Returns whether the current baseline is among `files`, so that a new file may refer to it.
   func hasBaseline(among files: EndFiles) -> Bool {
     guard let baseline else { return false }
     return files[baseline.name] != nil
   }
 
-  /// Fills the table of the file with this name.
+  /// Encodes `ends` into `table`, as a delta if possible and otherwise as a new baseline.
+  ///
+  /// - Parameters:
+  ///   - led: The logs that this server archives in this round.
+  ///   - name: The name of the file that gets the table.
   mutating func encode(
     _ ends: [ClusterID: ArchiveSection], leading led: Set<ClusterID>, as name: ArchiveName,
     into table: inout ArchiveTable
   ) {
-    // A table with a baseline cannot say that a log is gone. A bucket deletes old files, so each backup begins a
-    // new baseline.
+    // A delta cannot say that a log is gone. Buckets delete old files, so each scheduled backup
+    // also starts a new baseline.
     let mayRefer: Bool =
       ends.count > Self.sectionCountMin && self.baseline?.name.number == name.number
       && self.logs.allSatisfy { ends[$0] != nil }
@@ -63,7 +72,8 @@ struct EndEncoder: Sendable {
     self.baseline = Baseline(name: name, sections: table.sections, ledCount: own.count, led: led)
   }
 
-  /// The common time of the logs that have not changed, and the sections of the other logs that the server has led.
+  /// The common time of the logs that have not changed, and the sections of the other logs that the
+  /// server has led.
   private static func changes(in ends: [ClusterID: ArchiveSection], since baseline: Baseline)
     -> (time: Timestamp, changed: [ArchiveSection])
   {
@@ -82,7 +92,10 @@ struct EndEncoder: Sendable {
 }
 
 extension ArchiveTable {
-  /// The table with the sections that it takes from its baseline; without that file, its own are still true.
+  /// Returns this table with the sections that it inherits from its baseline, `full`.
+  ///
+  /// If the baseline is missing, the result has only this table's own sections, which are still
+  /// valid.
   func resolved(by full: ArchiveTable?) -> ArchiveTable {
     guard let baseline else { return self }
     var table: ArchiveTable = self
@@ -110,24 +123,25 @@ extension FileSystem {
   }
 }
 
-/// Files of ends as they were written, by their names.
+/// The tables of files of ends by file name, with baselines not yet resolved.
 typealias EndFiles = [ArchiveName: ArchiveTable]
 
 extension EndFiles {
-  /// The table of a file, with the sections of its baseline.
+  /// Returns the table of a file, including the sections that it inherits from its baseline.
   func resolved(_ name: ArchiveName) -> ArchiveTable? {
     self[name].map { $0.resolved(by: $0.baseline.flatMap { self[$0.name] }) }
   }
 
-  /// These files and their baselines.
+  /// Returns only the named files and their baselines.
   func including(_ names: some Sequence<ArchiveName>) -> EndFiles {
     let wanted = Set(names.flatMap { [$0, self[$0]?.baseline?.name ?? $0] })
     return self.filter { wanted.contains($0.key) }
   }
 
-  /// What the files of a cluster together say about where its logs end.
+  /// Merges the files of a cluster into one end for each log.
   ///
-  /// - Parameter limit: A later time is from clocks that were set back since, and must not be passed on.
+  /// - Parameter limit: The latest plausible time. A later `completeThrough` comes from a clock
+  ///   that has been set back since, and is discarded.
   func ends(of cluster: ClusterID, notAfter limit: Timestamp) -> [ClusterID: ArchiveSection] {
     var ends: [ClusterID: ArchiveSection] = [:]
     for (name, table) in self where table.cluster == cluster {

@@ -13,10 +13,10 @@ public struct ArchiveCoverage: Hashable, Sendable {
     public let lastIndex: LogIndex
     /// The time through which the archive has the entries before the gap; `nil` if it has none.
     public let after: Timestamp?
-    /// The time at which the archive goes on; `nil` if that is unknown.
+    /// The time at which the archive resumes; `nil` if that is unknown.
     public let before: Timestamp?
 
-    /// One line for people.
+    /// A one-line description for people.
     public var description: String {
       let after: String = self.after.map { " after \($0.millisecondText)" } ?? ""
       let before: String = self.before.map { " up to \($0.millisecondText)" } ?? ""
@@ -27,18 +27,21 @@ public struct ArchiveCoverage: Hashable, Sendable {
 
   /// The gaps, oldest first, and for a host by the names of the groups.
   public let gaps: [Gap]
-  /// The sorted names of a host's groups of which the archive has nothing, so that any write may be missing.
+  /// The sorted names of a host's groups that are absent from the archive, so that any of their
+  /// writes may be missing.
   public let missingGroups: [String]
   /// The files that are corrupt or foreign, and so left out, with the reasons.
   public let faults: [String]
-  /// The time through which every log in the archive is complete; `nil` unless that is before the end of the range.
+  /// The time through which every log in the archive is complete, or `nil` if they are complete
+  /// through the end of the range.
   public let completeThrough: Timestamp?
 }
 
 extension LogArchive {
-  /// Passes the writes of a range of time to a closure, oldest first, from the files alone.
+  /// Passes each archived write in a range of time to a closure, oldest first.
   ///
-  /// It needs none of the application's code, and its memory does not grow with the number of writes.
+  /// It reads only the files, and needs neither a running server nor the application's code. Its
+  /// memory use does not grow with the number of writes.
   ///
   /// ```swift
   /// try await LogArchive.forEachWrite(in: "/backups", since: start, group: "acme") { write in
@@ -52,9 +55,10 @@ extension LogArchive {
   ///   - until: The latest time that is listed; by default the list ends with the archive.
   ///   - group: The only group of a host that is listed.
   ///   - body: Called for each write; it ends the list by throwing.
-  /// - Returns: What the list may lack. Gaps and corrupt files are no errors.
-  /// - Throws: `ClusterError` of the kind `notFound` for an unknown group, and `invalid` for a reversed range or a
-  ///   directory with several clusters; `StorageError`; `CancellationError`; the closure's error.
+  /// - Returns: What the list may lack. Gaps and corrupt files are reported there, and not thrown.
+  /// - Throws: `ClusterError` of the kind `notFound` for an unknown group, and `invalid` for a
+  ///   reversed range or a directory with several clusters; `StorageError`; `CancellationError`;
+  ///   the closure's error.
   @discardableResult
   public static func forEachWrite(
     in path: String, since: Timestamp, until: Timestamp? = nil, group: String? = nil,
@@ -100,7 +104,8 @@ extension LogArchive {
       completeThrough: reach < times.upperBound ? reach : nil)
   }
 
-  /// The time through which all of these logs are archived, except for the groups that a registry lacks.
+  /// Returns the time through which all listed logs are archived, ignoring groups that are not in
+  /// `registry`.
   private func reach(of listed: [ArchivedHistory], in registry: GroupRegistry?) -> Timestamp {
     let numbers: Set<UInt64> = registry?.numbers(of: nil).union([0]) ?? []
     var reaches: [UInt64: Timestamp] = [:]

@@ -3,13 +3,13 @@ import RaftCluster
 import RaftConcurrency
 package import RaftFiles
 
-/// What a backup that was made from a ``LogArchive`` has.
+/// A description of the backup that was made from a ``LogArchive``.
 public struct ReplayedBackup: Hashable, Sendable, CustomStringConvertible {
   /// The state of a server, or of one group.
   public struct State: Hashable, Sendable {
     /// The name of the group; `nil` for a server.
     public let group: String?
-    /// The last entry whose effect it has.
+    /// The index of the last entry that the state includes.
     public let index: LogIndex
     /// The time of that entry.
     public let time: Timestamp
@@ -21,14 +21,15 @@ public struct ReplayedBackup: Hashable, Sendable, CustomStringConvertible {
 
   /// The states, sorted by the names of their groups.
   public let states: [State]
-  /// The groups among them that were removed after the point, if all groups were asked for.
+  /// The restored groups that were removed after the restore point, if all groups were asked for.
   ///
   /// A group that was only replaced from a backup is not among them.
   public let removedGroups: [String]
-  /// For the end of the archive: the time through which it has the writes of every group.
+  /// The time through which the backup has the writes of every group, or `nil` unless the restore
+  /// point was the end.
   public let completeThrough: Timestamp?
 
-  /// One line for people.
+  /// A one-line description for people.
   public var description: String {
     func counted(_ count: Int, _ noun: String) -> String {
       "\(count) \(noun)\(count == 1 ? "" : "s")"
@@ -52,29 +53,37 @@ public struct ReplayedBackup: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension LogArchive {
-  /// How much of the newest events a replay keeps by default; the archive does not record the servers' limit.
+  /// How many bytes of the newest events a replay keeps by default.
+  ///
+  /// The archive does not record the limit that the servers used.
   package static let eventBytesMax: Int = 256 << 20
 
   /// Writes an ordinary backup with the state at a point, from the files alone.
   ///
-  /// It fires no timer and performs no effect. A state in memory is computed by the operations of this
-  /// build, which must do what they did when the entries were written. It keeps the newest 256 MiB of events,
-  /// which the restored servers trim to their own ``ServerOptions/eventBytesMax``.
+  /// It fires no timer and performs no effect. A state in memory is computed by the operations of
+  /// this build, which must do what they did when the entries were written. It keeps the newest
+  /// 256 MiB of events, which the restored servers trim to their own
+  /// ``ServerOptions/eventBytesMax``.
   ///
   /// ```swift
-  /// try await LogArchive.replay("/backups", until: RestorePoint("10m ago"), to: "orders.backup") { _ in Orders() }
+  /// try await LogArchive.replay(
+  ///   "/backups", until: RestorePoint("10m ago"), to: "orders.backup"
+  /// ) { _ in Orders() }
   /// ```
   ///
   /// - Parameters:
   ///   - path: The directory of a ``BackupSchedule``, or that of one cluster in there.
-  ///   - point: The backup has exactly the entries up to it.
-  ///   - group: The only group of a host that the backup has; by default it has all that existed then.
-  ///   - output: A path that is not in use; for a host it becomes a directory. Databases are built beside it.
+  ///   - point: The restore point. The backup has exactly the entries up to it.
+  ///   - group: The only group of a host that the backup has; by default it has all that existed
+  ///     then.
+  ///   - output: A path that is not in use; for a host it becomes a directory. Databases are built
+  ///     beside it.
   ///   - progress: Called with the bytes of the archive that are applied.
   ///   - machine: Returns a state machine in its initial state, as for a ``RaftHost``.
-  /// - Throws: `ClusterError` that names what can be restored, if the point cannot; ``HostBackupError`` if
-  ///   that concerns only some groups, whose others are written as an incomplete backup; `NodeFailure` if
-  ///   the machine cannot apply an entry; `StorageError`; `CancellationError`.
+  /// - Throws: `ClusterError` with the restorable ranges if the point cannot be restored;
+  ///   ``HostBackupError`` if only some groups cannot, in which case the others are written as an
+  ///   incomplete backup; `NodeFailure` if the machine cannot apply an entry; `StorageError`;
+  ///   `CancellationError`.
   @discardableResult
   public static func replay<Machine: StateMachine>(
     _ path: String, until point: RestorePoint, group: String? = nil, to output: String,
@@ -103,7 +112,9 @@ extension LogArchive {
     ) { replica, _ in try machine(replica) }
   }
 
-  /// The same with a closure that also learns the name of the archived machine's type.
+  /// Writes a backup with the state at a point, choosing the state machine by the archived type.
+  ///
+  /// The closure `machine` also receives the name of the type that wrote the archive.
   package static func replay<Machine: StateMachine>(
     _ path: String, until point: RestorePoint, group: String?, to output: String,
     logger: NodeLogger, eventBytesMax: Int = LogArchive.eventBytesMax,
@@ -129,7 +140,8 @@ extension LogArchive {
     }
     let result: Result<ReplayedBackup, any Error>
     do {
-      // Only the files that are needed are checked. If one is corrupt, others may have its entries.
+      // The first attempt checks only the files that it needs. If one is corrupt, the second checks
+      // all, since other files may have the same entries.
       do { result = .success(try await attempt(isChecking: false)) } catch is UnreadableArchive {
         result = .success(try await attempt(isChecking: true))
       }

@@ -7,7 +7,8 @@ extension LogArchive {
   ///
   /// The directory may be the copy of a bucket, from which files are deleted by their age.
   ///
-  /// - Returns: An archive for each cluster. Corrupt files and gaps are no errors: see ``faults``.
+  /// - Returns: An archive for each cluster. Corrupt files and gaps are reported in ``faults``, and
+  ///   not thrown.
   /// - Throws: `StorageError`, of the kind `missing` if there is no archive.
   public static func verify(_ path: String) async throws(StorageError) -> [LogArchive] {
     var readers: [ArchiveReader] = []
@@ -18,7 +19,8 @@ extension LogArchive {
     }
     var archives: [LogArchive] = []
     for reader in readers {
-      // After a restore, a bucket deletes the former cluster's last backup before the log that follows it.
+      // After a restore, a bucket deletes the former cluster's last backup before the log that
+      // follows it.
       let isFormer: Bool = readers.contains { other in
         guard other !== reader, let later = other.contents.times else { return false }
         return reader.contents.times?.upperBound ?? 0 <= later.lowerBound
@@ -32,7 +34,9 @@ extension LogArchive {
     return archives
   }
 
-  /// The newest log of each name that has a group at the end of the registry, or else in the newest backup.
+  /// Returns the newest log of the server or registry, and of each group that still exists.
+  ///
+  /// Existence is judged by the end of the archived registry, or else by the newest backup.
   private func findLiveHistories() async throws(StorageError) -> [ArchivedHistory] {
     var registry: GroupRegistry?
     do {
@@ -45,8 +49,9 @@ extension LogArchive {
     return newest.filter { history in
       guard history.number > 0 else { return true }
       guard let registry else { return self.newestGroups?.contains(history.name) ?? true }
-      // The archived registry may end before the creation or the replacement of a group. The log of a replaced
-      // group ends at its replacement, so it stands for a successor of which nothing is archived yet.
+      // The archived registry may end before the creation or the replacement of a group. The log of
+      // a replaced group ends at its replacement, so it stands for a successor of which nothing is
+      // archived yet.
       let lineage: UInt64? = (try? registry.group(history.name))?.lineage
       return history.number >= lineage ?? registry.lastNumber + 1
     }
@@ -54,7 +59,9 @@ extension LogArchive {
 }
 
 extension ArchiveReader {
-  /// The files that the manifests name in vain, except in the oldest backups, which a bucket is deleting.
+  /// A fault for each file that a manifest lists but that is missing.
+  ///
+  /// Backups before the first intact one are exempt, since a bucket may be deleting them.
   fileprivate var missingFiles: [String] {
     func missing(in backup: HostBackup) -> [UInt64] {
       backup.clusters?.keys.filter { !backup.present.contains($0) }.sorted() ?? []
@@ -70,7 +77,12 @@ extension ArchiveReader {
     }
   }
 
-  /// The logs whose last entries follow a gap, except for those that nobody writes any more.
+  /// Returns a fault for each log whose last entries follow a gap without a base.
+  ///
+  /// Logs of removed groups are exempt.
+  ///
+  /// - Parameter isFormer: Whether a restore has replaced this cluster. Its logs are then exempt
+  ///   once all of their backups are gone.
   fileprivate func unreachableEnds(of archive: LogArchive, isFormer: Bool) -> [String] {
     archive.histories.compactMap { history in
       guard let end = history.unreachableEnd, !self.isRemoved(history),
@@ -81,7 +93,8 @@ extension ArchiveReader {
     }
   }
 
-  /// The faults of the logs that have stopped, while their backups go on.
+  /// Returns faults for the logs whose archiving has stopped while their scheduled backups
+  /// continue.
   fileprivate func stalls(of archive: LogArchive) -> [String] {
     let rounds: [[Int]] = Array(self.contents.roundTimes.values)
     guard let firstRound = rounds.compactMap(\.first).min(),
@@ -93,7 +106,8 @@ extension ArchiveReader {
       guard history.endsWithLoneBackup, let first = backups.min(), let last = backups.max() else {
         return nil
       }
-      // A log without any file has been due since both its group and the archive exist.
+      // If a log was never archived, its lag counts from when both its group and the archive
+      // existed.
       let end: Int =
         history.loggedThrough == .epoch ? max(first, firstRound) : history.loggedThrough.unixSeconds
       guard last - end > lagMax else { return nil }
@@ -108,10 +122,10 @@ extension ArchiveReader {
     ]
   }
 
-  /// By how many seconds a log may be behind its backups: a minute and three intervals, as on the servers.
+  /// How many seconds a log may lag its backups: a minute and three intervals, as on the servers.
   ///
-  /// No file records the interval, and rounds may come early, so it counts as at least ten minutes. A longer one
-  /// shows as a pause that reaches into the last ten minutes of each server's names.
+  /// No file records the interval, and rounds may come early, so it is assumed to be at least ten
+  /// minutes. A longer interval is inferred from the spacing of each server's most recent files.
   private var lagMax: Int {
     let intervalMin: Int = 600
     let longestPauses: [Int] = self.contents.roundTimes.values.compactMap { times in
@@ -121,14 +135,15 @@ extension ArchiveReader {
     return 60 + 3 * max(intervalMin, longestPauses.min() ?? 0)
   }
 
-  /// Whether a backup of all groups lacks this one, although it began after the end of its log.
+  /// Returns whether a group was removed, as shown by a complete backup that began after its log
+  /// ended and does not include it.
   private func isRemoved(_ history: ArchivedHistory) -> Bool {
     guard history.number > 0 else { return false }
     return self.hostBackups.contains { backup in
       guard let began = backup.completeAt, let clusters = backup.clusters,
         clusters[history.number] != history.cluster
       else { return false }
-      // The first entries of a log have no time, but its number shows whether it is older.
+      // A log without timestamps is older than the backup if the backup has a higher group number.
       return history.reach == .epoch
         ? clusters.keys.contains { $0 > history.number } : history.reach < began
     }

@@ -2,18 +2,23 @@ public import Raft
 import RaftCluster
 import RaftFiles
 
-/// The scheduled backups and the archived log of one cluster; see ``BackupSchedule/logInterval``.
+/// The scheduled backups and the archived log of one cluster, for point-in-time recovery.
+///
+/// Servers write the archive if ``BackupSchedule/logInterval`` is set. A point can be restored if
+/// the archive has an earlier state and every entry from there to the point; ``ranges`` lists those
+/// points. The functions of this type work on the files alone, without a running server.
 public struct LogArchive: Sendable {
-  /// Points without a gap between them, each of which can be restored.
+  /// A contiguous range of points that can all be restored.
   public struct Range: Hashable, Sendable, CustomStringConvertible {
     /// The group of a host; `nil` for a server, and for a host's list of groups.
     public let group: String?
     /// The indexes that can be restored.
     public let entries: ClosedRange<LogIndex>
-    /// The times that can be restored; `nil` if too little is known about them, as for a backup alone.
+    /// The times that can be restored; `nil` if too little is known about them, as for a backup
+    /// alone.
     public let times: ClosedRange<Timestamp>?
 
-    /// The times, without the parts of milliseconds at their ends.
+    /// `times`, rounded inwards to whole milliseconds, or `nil` if that leaves nothing.
     package var wholeMilliseconds: ClosedRange<Timestamp>? {
       func floor(_ time: Timestamp) -> Timestamp {
         time - .nanoseconds(time.nanoseconds % 1_000_000)
@@ -24,9 +29,10 @@ public struct LogArchive: Sendable {
       return since...floor(times.upperBound)
     }
 
-    /// One line for people, whose times are within the range.
+    /// A one-line description for people, with times rounded so that both can be restored.
     public var description: String {
-      let (first, last) = (self.entries.lowerBound, self.entries.upperBound)
+      let first = self.entries.lowerBound
+      let last = self.entries.upperBound
       let times = self.wholeMilliseconds.map {
         "\($0.lowerBound.millisecondText) to \($0.upperBound.millisecondText), "
       }
@@ -39,7 +45,7 @@ public struct LogArchive: Sendable {
     let path: String
     /// From the earliest to the latest time of its entries; `nil` if it has none.
     let times: ClosedRange<Timestamp>?
-    /// `nil` if they were dropped to save memory.
+    /// The sections that have entries, or `nil` if they were dropped to save memory.
     let sections: [ArchiveSection]?
 
     init(path: String, _ sections: [ArchiveSection], keepingThem keeps: Bool) {
@@ -56,7 +62,7 @@ public struct LogArchive: Sendable {
   public let directory: String
   /// The files that are corrupt or foreign, and so left out, with the reasons.
   public internal(set) var faults: [String]
-  /// Whether it is that of a ``RaftHost``.
+  /// Whether the archive was written by a ``RaftHost``.
   public let isOfHost: Bool
 
   let volume: BackupVolume
@@ -64,11 +70,13 @@ public struct LogArchive: Sendable {
   /// The name of the type of the application's machine.
   let machine: String
   let logFiles: [LogFile]
-  /// Sorted by their names and then by age, since a name may have had several groups.
+  /// The logs, sorted by group name and then by age, since a name may have had several groups.
   let histories: [ArchivedHistory]
-  /// The names of the groups at the time of a host's newest backup, even an incomplete one; `nil` if there is none.
+  /// The names of the groups at the time of a host's newest backup, even an incomplete one; `nil`
+  /// if there is none.
   let newestGroups: Set<String>?
-  /// The logs that are still being written, as opposed to those of removed, replaced or recovered groups.
+  /// The logs that are still being written, as opposed to those of removed, replaced or recovered
+  /// groups.
   ///
   /// Only ``verify(_:)`` determines them.
   var liveHistories: [ArchivedHistory] = []
@@ -79,12 +87,15 @@ public struct LogArchive: Sendable {
   /// The ranges of each log; a name may have had several groups.
   package var rangesOfHistories: [[Range]] { self.histories.map(\.ranges) }
 
-  /// The time of the newest state that can be restored, from the log or from a backup; `nil` if there is none.
+  /// The time of the newest state that can be restored, from the log or from a backup; `nil` if
+  /// there is none.
   ///
-  /// For a host, it is the earliest such time among its list of groups and the groups that are not removed.
+  /// For a host, it is the earliest such time among its list of groups and the groups that are not
+  /// removed.
   public var newestTime: Timestamp? { self.liveHistories.compactMap(\.newestTime).min() }
 
-  /// The names of a host's groups that are not removed, and whose newest state is from before a time.
+  /// Returns the names of a host's existing groups whose newest restorable state is older than
+  /// `time`.
   package func groups(olderThan time: Timestamp) -> [String] {
     self.liveHistories.filter { $0.number > 0 && $0.newestTime ?? time < time }.map(\.name)
   }
@@ -98,7 +109,8 @@ public struct LogArchive: Sendable {
         if try files.status(of: ArchiveName.directory(beside: directory))?.kind == .directory {
           return true
         }
-        // A backup that an operator has copied to the top makes no cluster of that.
+        // Do not mistake the parent of the clusters' directories for a cluster just because an
+        // operator has copied a backup there.
         guard directory != path || others.isEmpty else { return false }
         return try !ScheduledBackup.all(in: directory, files).isEmpty
       }
@@ -113,7 +125,8 @@ public struct LogArchive: Sendable {
 
   /// The directory of the only cluster at a path.
   ///
-  /// - Throws: `ClusterError` that lists the clusters, with the ranges of a group or of the server.
+  /// - Throws: `ClusterError` if there are several. It lists them, each with the restorable ranges
+  ///   of `group` or of the server.
   static func onlyDirectory(at path: String, group: String?, files: any FileSystem) async throws
     -> String
   {
@@ -130,7 +143,7 @@ public struct LogArchive: Sendable {
       "\(path) has several clusters, as after a restore: give the directory of one" + choices)
   }
 
-  /// Throws unless it has a group with this name, if one is given.
+  /// Throws if a group is given and the archive has no group with that name.
   func require(_ group: String?) throws(ClusterError) {
     guard let group else { return }
     guard self.isOfHost else {
@@ -141,6 +154,7 @@ public struct LogArchive: Sendable {
     }
   }
 
+  /// Returns the sections of a file, reading its table again if they were not kept in memory.
   func sections(of file: LogFile) async throws(StorageError) -> [ArchiveSection] {
     if let sections = file.sections { return sections }
     return try await self.volume.run { try $0.archiveTable(at: file.path).sections }
@@ -159,7 +173,8 @@ public struct LogArchive: Sendable {
     return registry
   }
 
-  /// The plan for a group that exists at a time, but has no write by then; `nil` in any other case.
+  /// Returns the plan for a group that existed at a time but had no write yet, or `nil` in any
+  /// other case.
   func emptyPlan(of group: String?, at point: RestorePoint) async throws -> ArchivedHistory.Plan? {
     guard let group, let time = point.time else { return nil }
     let named: [ArchivedHistory] = self.histories.filter { $0.name == group }
@@ -169,7 +184,8 @@ public struct LogArchive: Sendable {
     return named.first { numbers.contains($0.number) }?.emptyPlan(at: time)
   }
 
-  /// The end of an error message, with the ranges of a group or of the server.
+  /// Returns text for an error message that lists the newest restorable ranges of a group or of the
+  /// server, and the first faults.
   func advice(on group: String?) -> String {
     let ranges = self.ranges.filter { $0.group == group }
     let list = (ranges.count > 4 ? ["…"] : []) + ranges.suffix(4).map(\.description)

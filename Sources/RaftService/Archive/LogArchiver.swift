@@ -3,41 +3,51 @@ import RaftCluster
 import RaftConcurrency
 import RaftFiles
 
-/// Writes the applied entries of the logs that its server leads to the archive, one file in each round.
+/// Continuously copies the applied entries of the logs that its server leads to the archive.
 ///
-/// Each round ends with a *file of ends*, which says how far each log is archived. The next round continues from all
-/// such files, also after a restart. It finds those of other servers in a shared directory
-/// or, with an upload, in ``UploadedEnds``. Files of two servers may overlap, and are equal where they do, so
-/// nothing needs a lock.
+/// The archive must continue across restarts and changes of leader, without waking idle groups and
+/// without a lock between servers. The archiver therefore works in periodic rounds, and keeps its
+/// progress in the archive itself. Each round writes one file with the new entries of all its logs,
+/// if there are any, and then a *file of ends*, which records how far each log is archived. The
+/// next round, on any server, continues from all known files of ends. It finds those of other
+/// servers in a shared directory or, with an upload, in ``UploadedEnds``.
+///
+/// A file of ends is written only after the entries that it describes are durable. Two servers may
+/// archive the same entries, which is harmless because applied entries are equal on all replicas.
+///
+/// Replicas keep unarchived entries only up to a limit. If entries are lost to the archive, it
+/// records a gap, and `ArchiveBases` takes a backup from which restores can continue.
 final class LogArchiver: Sendable {
   private typealias Ends = [ClusterID: ArchiveSection]
 
+  /// The requests for one round, and its signals.
   private struct Round {
-    /// The replicas of groups that are being removed, which wait for it.
+    /// The replicas of groups that are being removed, whose removal waits for this round.
     var ending: [ArchivedReplica] = []
-    /// Whether the server is stopping, so that its followers archive their entries too.
+    /// Whether the server is stopping, in which case it also archives logs that it does not lead.
     var isLast: Bool = false
-    /// Fulfilled to begin the round before its time.
+    /// Fulfilled to start the round early.
     let urge = Promise<Void>()
+    /// Fulfilled when the round has ended, successfully or not.
     let end = Promise<Void>()
   }
 
   private struct State {
     var next = Round()
     var isRunning: Bool = false
-    /// The file of ends that this process has written last.
+    /// The last file of ends that this process wrote.
     var written: ArchiveName?
-    /// The files of ends that are known; they never change.
+    /// A cache of the files of ends, which never change once they are written.
     var files: EndFiles = [:]
     var encoder = EndEncoder()
-    /// Since when the logs in its files of ends which no longer belong on this server are known to be gone.
+    /// When each log in this server's files of ends was first found not to belong here any more.
     var departures: [ClusterID: Instant] = [:]
   }
 
   let interval: Duration
-  /// How far the archive may be behind before that is a problem.
+  /// How far the archive may lag before that is reported as a problem.
   let ageMax: Duration
-  /// `nil` without an upload.
+  /// The uploader of the archive's files, or `nil` if the schedule has no upload.
   let uploads: LogUploads?
   private let storage: BackupStorage
   private let clock: any NodeClock
@@ -63,7 +73,7 @@ final class LogArchiver: Sendable {
       storage, pauseMin: interval, on: volume, uploader: self.uploads?.uploader)
   }
 
-  /// Whether the archive stands still until there are newer backups.
+  /// Whether archiving is stalled until there are newer backups.
   var needsEarlyBackup: Bool { self.space.needsEarlyBackup }
 
   /// Makes a node keep its entries for the archive; call it before the node runs.
@@ -74,7 +84,7 @@ final class LogArchiver: Sendable {
     }
   }
 
-  /// How far the archive is behind, and why; `nil` before the first round.
+  /// Returns how far the archive lags and why, or `nil` before the first round.
   func summary(at now: Timestamp) -> ArchiveProgress.Summary? {
     guard var summary = self.progress.summary(at: now) else { return nil }
     summary.failure = summary.failure ?? self.bases.failure ?? self.uploads?.delay
@@ -83,21 +93,26 @@ final class LogArchiver: Sendable {
 
   // MARK: Ends of logs
 
-  /// Archives the last entries of a group that is being removed, unless that takes long.
+  /// Archives the last entries of a group that is being removed, waiting at most two seconds.
   func finishLog(of replica: ArchivedReplica) async {
     await self.awaitRound(within: .seconds(2)) { $0.ending.append(replica) }
   }
 
-  /// Archives what a stopping server has applied, which includes all writes that it has acknowledged.
+  /// Archives what a stopping server has applied, which includes all writes that it has
+  /// acknowledged.
   ///
-  /// It takes at most half of the time, so that leaders can still hand over and the files be uploaded.
+  /// It waits for half of the remaining time, but at least 500 ms. That leaves time to transfer
+  /// leaderships and to upload the files.
   func archiveLastEntries(before deadline: Deadline) async {
     await self.awaitRound(within: max(deadline.remaining / 2, .milliseconds(500))) {
       $0.isLast = true
     }
   }
 
-  /// Uploads the files that are left, unless that fails; the next start uploads the rest.
+  /// Waits for the remaining uploads of a stopping server, and reports a failure if they take too
+  /// long.
+  ///
+  /// The next start uploads whatever is left.
   func finishUploads(before deadline: Deadline, _ logger: NodeLogger) async {
     guard await self.uploads?.finish(within: max(deadline.remaining, .seconds(1))) == false else {
       return
@@ -106,6 +121,7 @@ final class LogArchiver: Sendable {
     self.progress.note(failure, of: .uploading, logger)
   }
 
+  /// Adjusts the next round with `prepare`, starts it early, and waits for it to end.
   private func awaitRound(within limit: Duration, preparing prepare: (inout Round) -> Void) async {
     let round: Round? = self.state.withLock { state in
       guard state.isRunning else { return nil }
@@ -118,6 +134,7 @@ final class LogArchiver: Sendable {
 
   // MARK: Rounds
 
+  /// Runs rounds and uploads until the task is cancelled.
   func run(on server: RaftServer<some StateMachine>) async {
     guard server.node.configuration.role == .replica else { return }
     self.state.withLock { $0.isRunning = true }
@@ -152,13 +169,15 @@ final class LogArchiver: Sendable {
     }
   }
 
-  /// Fetches the file of ends that a peer has uploaded, so that all servers report the same.
+  /// Fetches the file of ends that a peer has just uploaded, so that all servers report the same
+  /// progress.
   func learnOfUpload(by sender: NodeID, at server: RaftServer<some StateMachine>) async {
     let peers: [Member] = server.archivingPeers.filter { $0.id == sender }
     await self.uploads?.ends.fetch(from: peers, at: server, within: .seconds(2))
     self.releaseUploaded(at: server)
   }
 
+  /// Lets the local replicas purge the entries that any server has uploaded.
   private func releaseUploaded(at server: RaftServer<some StateMachine>) {
     guard let uploads, self.progress.hasBegun, let root = ArchivedReplica(server) else { return }
     let limit: Timestamp = self.clock.timestamp() + self.ageMax
@@ -167,7 +186,7 @@ final class LogArchiver: Sendable {
       through: uploads.ends.all.ends(of: root.cluster, notAfter: limit))
   }
 
-  /// Does one round, and returns why a log is not archived.
+  /// Performs one round, and returns the first reason why a log could not be archived, if any.
   private func perform(
     _ round: Round, on server: RaftServer<some StateMachine>, _ tasks: inout DiscardingTaskGroup
   ) async throws(StorageError) -> ArchiveFailure? {
@@ -176,7 +195,8 @@ final class LogArchiver: Sendable {
     else { return nil }
     let now: Timestamp = self.clock.timestamp()
     self.progress.begin(at: now)
-    // A shutdown or a removal waits for the round, and other servers may be down.
+    // Keep the timeouts short if a shutdown or a removal waits for the round, since other servers
+    // may be down.
     let isAwaited: Bool = round.isLast || !round.ending.isEmpty
     let limit: Duration = min(self.interval / 2, .seconds(2))
     let fetchLimit: Duration = isAwaited ? min(limit, .milliseconds(200)) : limit
@@ -213,7 +233,7 @@ final class LogArchiver: Sendable {
     let skipsEntries: Bool = self.space.skipsEntries
     let peers = PeerLogs(of: server)
     var obstacle: ArchiveFailure?
-    // The finished file of entries, while it is certain to lack the record that its upload needs.
+    // The file of entries while it is finished but certainly has no upload record yet.
     var unrecorded: ArchiveWriter?
     do throws(StorageError) {
       for replica in archived {
@@ -232,7 +252,8 @@ final class LogArchiver: Sendable {
       name.kind = .end
       writer = ArchiveWriter(name, in: directory.logs, table, on: self.volume)
       var encoder: EndEncoder = self.state.withLock { $0.encoder }
-      // The last time of a removed group must be exact.
+      // Write a full baseline if a group is ending, since a delta would round its last time down.
+      // Also do so if a peer cannot read deltas, or the baseline is gone.
       if !ended.isEmpty || !server.forwarding.versions.allowsBaselines
         || !encoder.hasBaseline(among: survey.usableFiles)
       {
@@ -254,7 +275,8 @@ final class LogArchiver: Sendable {
       await writer.abandon()
       self.state.withLock { $0.departures = [:] }
       guard error.kind == .full else { throw error }
-      // The next round writes that file again, so the cleanup must not count its deletion as room.
+      // The next round writes this file again, so remove it now. Otherwise the cleanup would count
+      // its deletion as freed space.
       await unrecorded?.removeFinished()
       let byteCount: Int = writer.byteCount + (unrecorded?.byteCount ?? 0)
       if await self.space.makeRoom(for: byteCount, in: directory, after: number, server.logger) {
@@ -270,6 +292,7 @@ final class LogArchiver: Sendable {
     return obstacle
   }
 
+  /// Reads the directory at the start of a round, and updates the state that depends on it.
   private func survey(_ directory: BackupDirectory) async throws(StorageError) -> ArchiveSurvey {
     let known: EndFiles = self.state.withLock { $0.files }
     let keepsBases: Bool = self.bases.isBusy
@@ -290,10 +313,13 @@ final class LogArchiver: Sendable {
     return survey
   }
 
-  /// Takes the logs that no longer belong on this server out of the ends, and returns those that it must preserve.
+  /// Removes from `ends` the logs that no longer belong on this server.
   ///
-  /// The end of a removed group stays known for as long as its entries, so it moves to a file of entries. It
-  /// also stays among the ends for a while, since the new leader of a group that has moved continues from there.
+  /// The end of a removed group must stay known for as long as its entries are kept, so it moves to
+  /// a file of entries. It also stays in `ends` for `ageMax`, because the group may only have
+  /// moved, and its new leader continues from there.
+  ///
+  /// - Returns: The ends to preserve in this round's file of entries.
   private func takeFormerLogs(
     from ends: inout Ends, replicas: [ArchivedReplica], assigned: Set<UInt64>?, _ files: EndFiles,
     at node: NodeID
@@ -321,13 +347,15 @@ final class LogArchiver: Sendable {
     return absent.values.filter { own.contains($0.cluster) && known[$0.cluster] == nil }
   }
 
-  /// Removes the files of ends that this one replaces, unless an upload or another file needs them.
+  /// Deletes this server's files of ends that `name` supersedes, unless an upload or another file
+  /// needs them.
   private func removeEnds(before name: ArchiveName, in directory: BackupDirectory)
     async throws(StorageError)
   {
     let known: EndFiles = self.state.withLock { $0.files }
     let superseded = Set(name.supersededEnds(among: known.keys.filter { $0 != name }))
-    // An upload writes its record before it gives up its claim, so the claim is read first.
+    // Read the claim before the records. An upload writes its record before it releases its claim,
+    // so the file is seen in at least one of them.
     let claimed: [ArchiveName] = [self.uploads?.claimedEnd].compactMap(\.self)
     try await self.volume.run { files in
       let uploaded: [ArchiveName] = try directory.records?.read(files).uploadedEnds ?? []
@@ -343,7 +371,8 @@ final class LogArchiver: Sendable {
 extension RaftServer {
   var machineName: String { BackupHeader.name(of: Machine.self) }
 
-  /// The numbers of the logs that belong on this server; `nil` if it reaches no majority.
+  /// Returns the numbers of the logs that belong on this server, or `nil` if it cannot reach a
+  /// majority.
   fileprivate func assignedLogs(within limit: Duration) async -> Set<UInt64>? {
     guard (try? await self.node.reach(.linearizable, until: self.node.clock.now() + limit)) != nil
     else {

@@ -2,16 +2,20 @@ import Raft
 import RaftConcurrency
 import RaftFiles
 
-/// Uploads the files that a ``LogArchiver`` has written, beside its rounds.
+/// Uploads the files that a ``LogArchiver`` has written, concurrently with its rounds.
 ///
-/// While the upload fails, the archiver goes on writing to its directory, so a leader that stays loses no entry. Each
-/// *pass* reads the ``UploadRecords``, uploads all pending entries, and then the newest file of ends that was pending
-/// when it began. Only that last step lets the entries count as archived, at this server and at the others.
+/// While uploads fail, the archiver keeps writing to its local directory, so no entry is lost as
+/// long as the server keeps leading. Each *pass* reads the ``UploadRecords``, uploads all pending
+/// files of entries, and then uploads the newest file of ends that was pending when the pass began.
+///
+/// Entries count as archived, on this server and on the others, only after that last step. An
+/// uploaded file of ends therefore never describes entries that are not uploaded.
 final class LogUploads: Sendable {
-  /// A request for a pass, and its end.
+  /// The signals of one pass.
   private struct Pass {
+    /// Fulfilled to start the pass.
     let urge = Promise<Void>()
-    /// Fulfilled before the peers are told.
+    /// Fulfilled when the uploads have ended, before the peers are notified.
     let endOfUploads = Promise<Void>()
     let end = Promise<Void>()
   }
@@ -19,16 +23,19 @@ final class LogUploads: Sendable {
   private struct State {
     var next = Pass()
     var isRunning: Bool = false
-    /// When the present pass began.
+    /// When the current pass began.
     var passStart: Instant?
-    /// The file of ends that the present pass uploads, which must not be deleted.
+    /// The file of ends that the current pass uploads, which the archiver must not delete.
     var claimedEnd: ArchiveName?
     var hasMissedFile: Bool = false
-    /// The uploaded files of ends, so that they are read only once.
+    /// The tables of the uploaded files of ends, cached so that they are read only once.
     var uploaded: EndFiles = [:]
   }
 
-  /// A pass that outlasts this and the interval is reported, since an upload that hangs fails only after minutes.
+  /// The time after which a pass is reported as slow, unless the archive's interval is longer.
+  ///
+  /// An upload that hangs would otherwise go unnoticed until its own timeout, which is a minute or
+  /// more.
   private static let passTimeMax: Duration = .seconds(30)
 
   let uploader: BackupUploader
@@ -45,9 +52,10 @@ final class LogUploads: Sendable {
     self.volume = volume
   }
 
+  /// The file of ends that the current pass uploads, which the archiver must not delete.
   var claimedEnd: ArchiveName? { self.state.withLock { $0.claimedEnd } }
 
-  /// Says that the present pass takes long; `nil` if it does not.
+  /// A failure to report if the current pass is taking too long, or else `nil`.
   var delay: ArchiveFailure? {
     guard let start = self.state.withLock({ $0.passStart }),
       case let time = self.volume.clock.now() - start,
@@ -59,10 +67,10 @@ final class LogUploads: Sendable {
   /// Returns whether a pending file was found missing since the last call.
   func takeMissedFile() -> Bool { self.state.withLock { exchange(&$0.hasMissedFile, with: false) } }
 
-  /// Asks for a pass.
+  /// Requests a pass.
   func urge() { self.state.withLock { $0.next.urge }.fulfill(()) }
 
-  /// Waits for a whole pass that begins after the call; `false` if its uploads have not ended in time.
+  /// Requests a new pass and waits for it, returning `false` if its uploads do not end in time.
   func finish(within limit: Duration) async -> Bool {
     guard let pass = self.state.withLock({ $0.isRunning ? $0.next : nil }) else { return true }
     pass.urge.fulfill(())
@@ -70,7 +78,7 @@ final class LogUploads: Sendable {
       || pass.endOfUploads.current != nil
   }
 
-  /// Does a pass whenever one is asked for.
+  /// Performs a pass whenever one is requested, until the task is cancelled.
   ///
   /// - Parameters:
   ///   - onEnds: Called when ``ends`` may have changed.
@@ -99,14 +107,16 @@ final class LogUploads: Sendable {
       report(failure)
       pass.endOfUploads.fulfill(())
       guard hasNews else { continue }
-      // A peer that misses this asks in its next round.
+      // A peer that misses this notice asks for the ends in its next round.
       _ = await server.askArchivers(of: server.archivingPeers, within: .milliseconds(500)) { _ in
         .uploaded(by: server.node.id)
       }
     }
   }
 
-  /// - Parameter begin: Called with the files of ends that are uploaded already.
+  /// Uploads the pending files of entries, and then the pending file of ends with its baseline.
+  ///
+  /// - Parameter begin: Called first, with the files of ends that are already uploaded.
   private func upload(in directory: BackupDirectory, begin: (EndFiles) -> Void) async throws {
     guard let records = directory.records else { return }
     self.state.withLock { $0.passStart = self.volume.clock.now() }
@@ -126,7 +136,8 @@ final class LogUploads: Sendable {
       if error.isFileMissing { self.state.withLock { $0.hasMissedFile = true } }
       throw error
     }
-    // The archiver may have replaced the file just before it was claimed, and then asks for another pass.
+    // The archiver may have replaced the file just before it was claimed, and then asks for another
+    // pass.
     guard let end = listing.pendingEnd,
       let table = try await self.read([end], in: directory)[end]
     else { return }
@@ -142,7 +153,7 @@ final class LogUploads: Sendable {
     self.state.withLock { $0.uploaded = files }
   }
 
-  /// Leaves out the files that are missing or corrupt.
+  /// Reads the tables of files of ends, omitting those that are missing or corrupt.
   private func read(_ names: [ArchiveName], in directory: BackupDirectory) async throws -> EndFiles
   {
     let known: EndFiles = self.state.withLock { $0.uploaded }

@@ -3,13 +3,14 @@ import RaftConcurrency
 
 /// Fetches entries from other servers, for one round of the archiver.
 ///
-/// A leader that was filled from a snapshot lacks the entries before that. The other replicas keep them until they
-/// are archived, so the archive needs no gap.
+/// A leader that has installed a snapshot lacks the entries before it. The other replicas keep
+/// those until they are archived, so fetching them avoids a gap in the archive.
 struct PeerLogs: Sendable {
   private static let limit: Duration = .seconds(5)
 
   private let ask: @Sendable (ArchiveCall.Entries, NodeID) async -> ArchiveCall.Response?
-  /// The servers that have failed, and so must not delay each of a thousand groups.
+  /// The servers that have failed in this round, which are skipped so that they do not delay every
+  /// group.
   private let silent = Guarded<Set<NodeID>>([])
 
   init(of server: RaftServer<some StateMachine>) {
@@ -19,7 +20,8 @@ struct PeerLogs: Sendable {
     }
   }
 
-  /// The first of the entries; `nil` if the server lacks them, or does not respond.
+  /// Returns a prefix of the requested entries, or `nil` if the server lacks them or does not
+  /// respond.
   func entries(_ wanted: ArchiveCall.Entries, of server: NodeID) async -> [EntrySlice]? {
     guard !self.silent.withLock({ $0.contains(server) }) else { return nil }
     guard let response = await self.ask(wanted, server) else {

@@ -1,11 +1,14 @@
 import Raft
 import RaftConcurrency
 
-/// The last files of ends that this server and its peers have uploaded.
+/// The newest files of ends that this server and its peers have uploaded.
 ///
-/// With an upload, the servers need no common directory, and nobody lists what is uploaded. So they ask each other
-/// for those files, and keep them in memory. Everything that such a file describes is uploaded too, whichever
-/// server has written it. Stale files are harmless: the next leader then archives some entries again.
+/// With an upload, the servers share no directory, and the library never lists the upload's
+/// destination. To learn how far the archive reaches, the servers ask each other for these files
+/// and keep them in memory.
+///
+/// All entries that such a file describes are uploaded too, whichever server wrote it. A stale file
+/// is harmless: the next leader only archives some entries again.
 final class UploadedEnds: Sendable {
   private struct Peer {
     var files: EndFiles
@@ -13,12 +16,13 @@ final class UploadedEnds: Sendable {
   }
 
   private struct State {
-    /// `nil` until the records are read.
+    /// This server's files, or `nil` until its upload records have been read.
     var own: EndFiles?
     var peers: [NodeID: Peer] = [:]
   }
 
-  /// For so long the files of a former member are kept, so that its successors can continue them.
+  /// How long the files of a former member are kept, so that the next leaders can continue from
+  /// them.
   private let lifetime: Duration
   private let state = Guarded(State())
 
@@ -37,6 +41,8 @@ final class UploadedEnds: Sendable {
     return Set((former ?? [:]).keys) != Set(files.keys)
   }
 
+  /// Returns this server's files for a peer, with empty contents for those that the peer already
+  /// knows.
   func response(omitting known: [String]) -> ArchiveCall.Response {
     guard let own = self.state.withLock({ $0.own }) else { return .nothing }
     let files: [(String, [UInt8])] = own.map { name, table in
@@ -45,7 +51,7 @@ final class UploadedEnds: Sendable {
     return .ends(Dictionary(uniqueKeysWithValues: files))
   }
 
-  /// Asks these peers for their files; what a silent one has said before still holds.
+  /// Fetches the files of these peers, and keeps the previous files of those that do not respond.
   func fetch(from peers: [Member], at server: RaftServer<some StateMachine>, within limit: Duration)
     async
   {
@@ -66,7 +72,7 @@ final class UploadedEnds: Sendable {
     }
   }
 
-  /// Returns `nil` if a file is not valid.
+  /// Decodes the files in a peer's response, or returns `nil` if any of them is invalid.
   static func decode(_ contents: [String: [UInt8]], known: EndFiles) -> EndFiles? {
     var files: EndFiles = [:]
     for (text, bytes) in contents {

@@ -1,35 +1,37 @@
 import Raft
 import RaftFiles
 
-/// Frees space on a full volume of backups, without writing anything.
+/// Frees space on a full backup volume, without writing anything.
 ///
-/// Retention runs after a backup has succeeded, and on a full volume none does. So whoever meets a full volume
-/// deletes the least valuable files, one step at a time: first old incomplete backups, then old log, then old
-/// complete backups.
+/// Retention runs only after a backup has succeeded, and on a full volume none does. A writer that
+/// finds the volume full therefore deletes the least valuable files, one step at a time: first old
+/// incomplete backups, then old parts of the archived log, then old complete backups.
 ///
-/// The last restorable range always stays: the newest complete backup, and the log after it. Files that wait
-/// for their upload stay, too.
+/// The last restorable range is always preserved: the newest complete backup stays, and so does the
+/// log after it unless it has been uploaded. Files that wait for their upload stay too.
 struct BackupCleanup {
   /// The result of a step.
   enum Outcome: Equatable, Sendable {
-    /// Something was deleted, as the text says.
+    /// Something was deleted, which the text describes.
     case deleted(String)
     /// The log since the newest backup fills the volume, and only newer backups can replace it.
     case needsBackups
-    /// All is uploaded and deleted, and the entries that have piled up still do not fit, but a base would.
+    /// Everything is uploaded and deleted, and the waiting entries still do not fit, but a base
+    /// would.
     case needsGap
     case nothingToDelete
   }
 
   let directory: BackupDirectory
   let files: any FileSystem
-  /// Knows which backups and bases wait for their upload.
+  /// The source for which backups and bases wait for their upload.
   let storage: BackupStorage
 
-  /// Takes one step for a backup that does not fit.
+  /// Takes one step to free space for a backup that does not fit.
   func makeRoomForBackup() throws -> Outcome {
     if let outcome = try self.deleteOldestIncomplete() { return outcome }
-    // A schedule with backups alone cannot fill its volume by a burst of writes, and keeps its complete ones.
+    // Without an archived log or an upload, complete backups are never deleted early. A burst of
+    // writes cannot fill the volume of such a schedule.
     guard self.storage.schedule.logInterval != nil || self.directory.records != nil else {
       return .nothingToDelete
     }
@@ -40,7 +42,7 @@ struct BackupCleanup {
     return try outcome ?? self.deleteOldest(of: backups) ?? .nothingToDelete
   }
 
-  /// Takes one step for a file of the archive that does not fit, and has at least this length.
+  /// Takes one step to free space for an archive file of at least `byteCount` bytes.
   ///
   /// No round of this server's archiver may run meanwhile.
   func makeRoomForLog(byteCount: Int) throws -> Outcome {
@@ -52,7 +54,8 @@ struct BackupCleanup {
     }
     if let outcome = try self.deleteOldestLog(before: backups.last) { return outcome }
     guard backups.count > 1 else { return .needsBackups }
-    // Where the log takes more room than a backup, deleting backups would only delay its replacement.
+    // Where the log takes more room than a backup, deleting backups would only delay its
+    // replacement.
     let logBytes: Int = self.files.usage(of: self.directory.logs).byteCount + byteCount
     let backupBytes: Int = try self.directory.byteCount(of: backups[0], self.files)
     guard logBytes < backupBytes else { return .needsBackups }
@@ -61,7 +64,8 @@ struct BackupCleanup {
 
   // MARK: Backups
 
-  /// The complete backups that wait for no upload, neither here nor at a server that shares the directory.
+  /// Returns the complete backups, except those that any server in this directory may still have to
+  /// upload.
   private func completeBackups() throws -> [ScheduledBackup] {
     let backups: [ScheduledBackup] = try self.directory.backups(self.files).filter(\.isComplete)
     guard self.directory.records != nil else { return backups }
@@ -74,12 +78,13 @@ struct BackupCleanup {
     return backups.filter { waiting[$0.node] != $0 }
   }
 
-  /// Keeps the newest incomplete backup, which has the latest data of its groups.
+  /// Deletes the oldest incomplete backup, but never the newest, which has the latest data of its
+  /// groups.
   private func deleteOldestIncomplete() throws -> Outcome? {
     try self.deleteOldest(of: self.directory.backups(self.files).filter { !$0.isComplete })
   }
 
-  /// Returns `nil` if only the newest is left.
+  /// Deletes the oldest of `backups`, or returns `nil` if at most one is left.
   private func deleteOldest(of backups: [ScheduledBackup]) throws -> Outcome? {
     guard backups.count > 1 else { return nil }
     try self.directory.remove(backups[0], self.files)
@@ -88,27 +93,32 @@ struct BackupCleanup {
 
   // MARK: The log
 
-  /// Returns `nil` if all of the log is needed.
+  /// Deletes the oldest part of the log that `newest` has made unnecessary, or returns `nil` if
+  /// there is none.
   private func deleteOldestLog(before newest: ScheduledBackup?) throws -> Outcome? {
     guard let number = try self.directory.logNumbers(self.files).first, let newest,
       number + 2 <= newest.number
     else { return nil }
     try self.directory.removeLog(before: number + 2, self.files)
-    // A directory with foreign files stays, and must not keep the cleanup from going on.
+    // Foreign files may keep the directory from being removed. Report no progress then, so that the
+    // cleanup moves on to other files.
     guard try !self.directory.logNumbers(self.files).contains(number) else { return nil }
     return .deleted("the log after backup \(number)")
   }
 
-  /// Deletes the oldest entries that wait for no upload, or else this server's bases; `nil` if there are none.
+  /// Deletes the oldest uploaded files of entries, or else one of this server's uploaded bases.
   ///
-  /// - Parameter isBetweenRounds: Whether this server writes no entries now. A file of its own without a record
-  ///   is then left over from a round that was cut short, and is never uploaded.
+  /// Returns `nil` if there is nothing to delete.
+  ///
+  /// - Parameter isBetweenRounds: Whether this server's archiver is idle. Any of its files without
+  ///   a record was then left by an interrupted round, will never be uploaded, and can be deleted
+  ///   too.
   private func deleteUploadedLog(isBetweenRounds: Bool) throws -> Outcome? {
     // For each server that has uploaded an end: the time of that end, and the files that wait.
     var uploads: [NodeID: (time: Int, pending: Set<ArchiveName>)] = [:]
     for (node, listing) in try self.directory.allRecords(self.files) {
       guard let time = listing.uploadedEnds.map(\.time).max() else { continue }
-      // A file from after the last uploaded end may wait for its upload, and only lack its record yet.
+      // A file that is newer than the last uploaded end may need an upload but have no record yet.
       let isComplete: Bool = isBetweenRounds && node == self.directory.node
       uploads[node] = (isComplete ? .max : time, Set(listing.pendingLogs))
     }
@@ -119,7 +129,8 @@ struct BackupCleanup {
       }
       if hasDeleted { return .deleted("the uploaded log after backup \(number)") }
     }
-    // Until an end is uploaded, the files from before the upload was set may be the only restorable ones.
+    // Until an end is uploaded, files from before the upload was configured may be the only
+    // restorable ones.
     guard uploads[self.directory.node] != nil else { return nil }
     let bases: [ArchiveName] = try ArchiveName.names(in: self.directory.logs, self.files)
       .compactMap { ArchiveName($0) }
@@ -131,7 +142,8 @@ struct BackupCleanup {
     return .deleted("the uploaded base \(base.text)")
   }
 
-  /// Whether no upload will make room for a file of this length, while a base has room.
+  /// Returns whether a file of `byteCount` bytes cannot fit even after all uploads, while a base
+  /// would.
   private func neverFits(_ byteCount: Int, beside backup: ScheduledBackup?) throws -> Bool {
     guard let listing = try self.directory.records?.read(self.files), listing.pendingLogs.isEmpty,
       listing.pendingEnd == nil, self.storage.pending == nil, self.storage.pendingBases.isEmpty,

@@ -1,15 +1,15 @@
 import Raft
 import RaftFiles
 
-/// The directory with the backups and the archived log of one cluster, as one server uses it.
+/// One server's view of the directory with the backups and the archived log of its cluster.
 ///
 /// Its functions block, so they run on a ``BackupVolume``.
 struct BackupDirectory: Sendable {
-  /// The directory of the schedule.
+  /// The directory of the schedule, which has a subdirectory for each cluster.
   let root: String
   let cluster: ClusterID
   let node: NodeID
-  /// `nil` unless the schedule has an upload.
+  /// This server's upload records, or `nil` if the schedule has no upload.
   let records: UploadRecords?
 
   init(of cluster: ClusterID, at node: NodeID, by schedule: BackupSchedule) {
@@ -29,7 +29,9 @@ struct BackupDirectory: Sendable {
   /// The name under which a file of the archive is uploaded.
   func uploadName(of name: ArchiveName) -> String { "\(self.cluster)/log/\(name.relativePath)" }
 
-  /// The names under which the files of a backup are uploaded; the last one makes it complete.
+  /// Returns the upload names of a backup's files.
+  ///
+  /// The last one completes the backup, and must be uploaded after all others.
   func uploadNames(of backup: ScheduledBackup, _ files: any FileSystem) throws -> [String] {
     let name: String = "\(self.cluster)/\(backup.name)"
     let inner: [String] = try ArchiveName.names(in: self.path(of: backup), files)
@@ -38,7 +40,10 @@ struct BackupDirectory: Sendable {
     return (groups + [HostBackupInfo.fileName]).map { "\(name)/\($0)" }
   }
 
-  /// Creates what is missing, but not the directory of the schedule, which may be a volume that is not mounted.
+  /// Creates the cluster's missing directories.
+  ///
+  /// It does not create the schedule's own directory, whose absence may mean that a volume is not
+  /// mounted.
   func prepare(withLogs hasLogs: Bool, _ files: any FileSystem) throws {
     if try files.status(of: self.path) == nil {
       guard try files.status(of: self.root)?.kind == .directory else {
@@ -79,17 +84,18 @@ struct BackupDirectory: Sendable {
     }
   }
 
-  /// The numbers that have a directory with entries, in ascending order.
+  /// Returns the backup numbers that have a subdirectory of entries, in ascending order.
   func logNumbers(_ files: any FileSystem) throws -> [Int] {
     try ArchiveName.names(in: self.logs, files).compactMap(Self.logNumber).sorted()
   }
 
-  /// Deletes the archived log that the backup with this number has made unnecessary.
+  /// Deletes the archived log that the backup numbered `oldest` has made unnecessary.
   ///
-  /// The backup after a file's number may have begun before that file's entries; the next one has not. So
-  /// a clock can only keep more files.
+  /// A file with the number n was written after backup n. Backup n + 1 may have begun before the
+  /// file's entries were applied, but backup n + 2 includes them. The decision rests on these
+  /// numbers, so a wrong clock cannot delete what a kept backup needs.
   ///
-  /// - Parameter time: The files from this time on are kept, in seconds since 1970.
+  /// - Parameter time: Files from this time on are kept regardless, in seconds since 1970.
   func removeLog(before oldest: Int, keepingSince time: Int = .max, _ files: any FileSystem) throws
   {
     let lastNumber: Int = oldest - 2
@@ -97,7 +103,7 @@ struct BackupDirectory: Sendable {
     let names: [String] = try ArchiveName.names(in: self.logs, files).filter { name in
       Int(name.prefix { $0 != "-" }).map { $0 <= lastNumber } == true
     }
-    // A base goes before the entries that follow it.
+    // Delete bases before the entries that follow them.
     for name in names where (ArchiveName(name) ?? ArchiveName(draft: name))?.time ?? .max < time {
       try files.removeIfPresent(FilePath.joining(self.logs, name))
     }
@@ -106,7 +112,8 @@ struct BackupDirectory: Sendable {
     }
   }
 
-  /// Deletes the chosen files with entries under one number, and returns whether there were any.
+  /// Deletes the chosen files of entries with one backup number, and returns whether there were
+  /// any.
   @discardableResult
   func removeEntries(
     numbered number: Int, _ files: any FileSystem, where isChosen: (ArchiveName) -> Bool

@@ -1,17 +1,19 @@
 import Raft
 import RaftCodec
 
-/// What a server has last seen in its directory of backups, as its ``ListingFile`` stores it.
+/// The backups that a server last saw in its directory, in the form that its ``ListingFile``
+/// stores.
 struct BackupListing: Hashable, Sendable, Codable {
   private static let version: UInt8 = 1
-  /// The newest names of each list suffice, and keep the file within a block of the disk.
+  /// The number of newest names kept in each list, which suffices and keeps the file within one
+  /// disk block.
   private static let nameCountMax: Int = 32
 
   /// The directory of the cluster's backups, whose last component is the cluster's ID.
   let directory: String
   /// The names of the complete backups, oldest first.
   let listed: [String]
-  /// The names of those that were there before they vanished.
+  /// The names of the backups that were listed before all of them vanished.
   let vanished: [String]
 
   init(of directory: String, listed: [ScheduledBackup], vanished: [ScheduledBackup]) {
@@ -20,7 +22,7 @@ struct BackupListing: Hashable, Sendable, Codable {
     self.vanished = vanished.suffix(Self.nameCountMax).map(\.name)
   }
 
-  /// Returns `nil` if the bytes are corrupt, or of another version.
+  /// Decodes a listing, or returns `nil` if the bytes are corrupt or of another version.
   init?(_ bytes: [UInt8]) {
     let body: [UInt8] = bytes.dropLast(4)
     guard body.first == Self.version, Self.sealed(body) == bytes,
@@ -29,6 +31,7 @@ struct BackupListing: Hashable, Sendable, Codable {
     self = listing
   }
 
+  /// The encoded listing, with a version byte before it and a checksum after it.
   var bytes: [UInt8] { Self.sealed([Self.version] + [UInt8](encoding: self)) }
 
   private static func sealed(_ body: [UInt8]) -> [UInt8] {

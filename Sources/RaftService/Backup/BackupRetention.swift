@@ -1,8 +1,10 @@
-/// Decides which backups of a directory have expired, and from where on the archived log is needed.
+/// Decides which backups in a directory have expired, and which part of the archived log is still
+/// needed.
 ///
-/// The newest backups are kept by their count, whatever the clocks say. Durations only ever keep more: the first
-/// backup of each day, and the log from the last such backup before the period. So a restore of any point in the
-/// period finds a backup before it, and at most a day of log.
+/// The newest backups are kept by count, so a wrong clock cannot expire them. Retention periods
+/// only ever keep more: the first backup of each day, and the log from the last such backup before
+/// the period. A restore to any point in the period thus finds a backup before it, and replays
+/// about a day of log at most.
 struct BackupRetention {
   private static let secondsPerDay: Int = 86_400
 
@@ -10,22 +12,24 @@ struct BackupRetention {
   let expired: [ScheduledBackup]
   /// The number of the oldest backup whose log is kept.
   let firstWithLog: Int
-  /// Files of the log from this time on are kept too, since the backup before them may be on another server.
+  /// The time, in seconds since 1970, from which log files are kept regardless of their number.
+  ///
+  /// With an upload, the backup that precedes them may be on another server.
   let logSince: Int
 
-  /// Applies the settings of a schedule; `nil` without any backup.
+  /// Applies the retention settings of a schedule, or returns `nil` if there is no backup yet.
   ///
   /// - Parameters:
   ///   - backups: The complete backups in the directory, oldest first.
-  ///   - uploaded: With an upload, the cluster's newest uploaded backup. The directory may then have only some of
-  ///     the backups, or none, so their numbers are counted instead.
+  ///   - uploaded: The cluster's newest uploaded backup, if the schedule has an upload. The
+  ///     directory may then have only some of the backups, so recency is judged by their numbers.
   init?(_ schedule: BackupSchedule, backups: [ScheduledBackup], uploaded: ScheduledBackup?) {
     let recent: [ScheduledBackup] =
       uploaded.map { newest in backups.filter { newest.number - $0.number < schedule.keptCount } }
       ?? backups.suffix(schedule.keptCount)
     guard let newest = uploaded ?? recent.last else { return nil }
     let interval = Int(schedule.interval.components.seconds)
-    // A clock that has jumped ahead is believed only when all recent backups show that.
+    // Believe a forward jump of the clock only once all recent backups show it.
     let now: Int = recent.enumerated().reduce(newest.time) { now, backup in
       min(now, backup.element.time + (recent.count - 1 - backup.offset) * interval)
     }
@@ -38,12 +42,14 @@ struct BackupRetention {
     var logSince: Int = .max
     if let seconds = schedule.logRetention.map({ Int($0.components.seconds) }) {
       if uploaded == nil {
-        // A backup that a slow clock has dated before the period does not make those before it unnecessary.
+        // A slow clock may have dated a recent backup before the period. Stop at the first backup
+        // within the period, so that such a one does not expire those before it.
         let base: ScheduledBackup? = (dailies + recent).sorted().filter { $0.time <= newest.time }
           .prefix { $0.time <= now - seconds }.last
         firstWithLog = min(firstWithLog, base?.number ?? 0)
       } else {
-        // Neither a wrong clock nor backups at other intervals may shorten the period, so both must agree.
+        // Delete only what is old both by number and by time, so that neither a wrong clock nor
+        // backups at a different interval can shorten the period.
         let span: Int = seconds + Self.secondsPerDay + interval
         firstWithLog = min(firstWithLog, newest.number - span / interval)
         logSince = now - span

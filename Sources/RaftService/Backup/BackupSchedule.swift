@@ -2,8 +2,9 @@ import RaftCluster
 
 /// When and where a cluster takes backups by itself; see ``ServerOptions/backups``.
 ///
-/// The leader writes each backup to `DIRECTORY/CLUSTER/NUMBER-TIME-nodeID.backup`, with the cluster's
-/// ID and the seconds since 1970, and verifies it. An ``upload`` then takes it away, for example to a bucket.
+/// The leader writes each backup to `DIRECTORY/CLUSTER/NUMBER-TIME-nodeID.backup`, with the
+/// cluster's ID and the seconds since 1970, and verifies it. An optional ``upload`` then copies it
+/// elsewhere, for example to a bucket.
 ///
 /// ```swift
 /// options.backups = BackupSchedule(in: "/var/backups", logEvery: .seconds(10)) { file in
@@ -19,29 +20,31 @@ public struct BackupSchedule: Hashable, Sendable {
   public var interval: Duration
   /// How many of the newest backups are kept; at least 1.
   ///
-  /// Older ones are deleted after a backup has succeeded, unless ``logRetention`` or ``dailyRetention`` keeps
-  /// them. Without an ``upload``, each directory keeps this many. The incomplete backups of hosts are counted
-  /// apart, and the next complete one replaces them.
+  /// Older ones are deleted after a backup has succeeded, unless ``logRetention`` or
+  /// ``dailyRetention`` keeps them. Without an ``upload``, each directory keeps this many.
+  /// Incomplete backups of hosts are counted separately, and the next complete one replaces them.
   public var keptCount: Int
-  /// How often the applied log is archived beside the backups; default `nil`, for never.
+  /// How often the applied log entries are archived next to the backups; by default `nil`, for
+  /// never.
   ///
-  /// ``LogArchive`` then restores any point for which the log is kept, and a lost cluster loses only about this
-  /// much time. It needs an ``upload``, or a directory that all servers share. It is at least 100 ms, and at
-  /// most ``interval``.
+  /// ``LogArchive`` then restores any point for which the log is kept, and a lost cluster loses
+  /// only about this much time. It needs an ``upload``, or a directory that all servers share. It
+  /// is at least 100 ms, and at most ``interval``.
   public var logInterval: Duration?
   /// For how long any point in time stays restorable; it needs a ``logInterval``.
   ///
-  /// The log is kept for at least this long, with the first backup of each day. By default it is `nil`, and the
-  /// log is kept only as long as the ``keptCount`` newest backups.
+  /// The log is kept for at least this long, with the first backup of each day. By default it is
+  /// `nil`, and the log is kept only as long as the ``keptCount`` newest backups.
   public var logRetention: Duration?
-  /// For how long the first backup of each day is kept, also without its log; default `nil`.
+  /// For how long the first backup of each day is kept, even after its log has expired; default
+  /// `nil`.
   ///
   /// Days begin at midnight in UTC.
   public var dailyRetention: Duration?
-  /// Takes each finished file away from the server; default `nil`.
+  /// Copies each finished file to other storage; default `nil`.
   ///
-  /// With an upload, a backup or a part of the log counts only once it is uploaded. Retention still deletes
-  /// files only in the ``directory``.
+  /// With an upload, a backup or a part of the log counts only once it is uploaded. Retention still
+  /// deletes files only in the ``directory``.
   public var upload: BackupUpload?
 
   /// Creates a schedule.
@@ -62,7 +65,7 @@ public struct BackupSchedule: Hashable, Sendable {
     self.logInterval = logInterval
   }
 
-  /// Creates a schedule whose files a closure takes away; see ``BackupUpload``.
+  /// Creates a schedule with a closure that uploads each finished file; see ``BackupUpload``.
   public init(
     in directory: String, every interval: Duration = .seconds(3600), keeping count: Int = 24,
     logEvery logInterval: Duration? = nil,

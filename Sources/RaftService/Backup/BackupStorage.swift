@@ -6,6 +6,7 @@ import RaftFiles
 enum BackupLoss: Hashable, Sendable, CustomStringConvertible {
   /// The volume was unmounted, replaced or emptied.
   case vanished(directory: String)
+  /// The volume was full, so backups or log were deleted before they expired.
   case deletedForRoom(directory: String)
 
   var description: String {
@@ -17,16 +18,22 @@ enum BackupLoss: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-/// What the ``BackupScheduler`` and the ``LogArchiver`` of a server share: the directory and what is known of it.
+/// The knowledge about the backup directory that a server's ``BackupScheduler`` and ``LogArchiver``
+/// share.
+///
+/// It tracks which files wait for an upload, so that a cleanup by one of the two does not delete
+/// what the other needs. It also compares successive listings of the directory. A volume that is
+/// unmounted or emptied would otherwise go unnoticed, because the next backup simply succeeds.
 final class BackupStorage: Sendable {
   private struct State {
     var directory: BackupDirectory?
     var uploaded: ScheduledBackup?
     var pending: ScheduledBackup?
     var pendingBases: Set<ArchiveName> = []
-    /// The complete backups of the last listing, which may be that of the former process.
+    /// The complete backups in the last listing, which may date from before a restart.
     var listed: [ScheduledBackup] = []
-    /// Those that were there before they vanished.
+    /// The backups that were listed before all of them vanished; if one returns, the loss is
+    /// withdrawn.
     var vanished: [ScheduledBackup] = []
     /// Until when each loss is reported.
     var losses: [BackupLoss: Instant] = [:]
@@ -43,6 +50,8 @@ final class BackupStorage: Sendable {
     self.listingFile = listingFile
   }
 
+  /// Returns the directory of a cluster, and resets the state if that cluster differs from the last
+  /// one.
   func directory(of cluster: ClusterID, at node: NodeID) -> BackupDirectory {
     self.state.withLock { state in
       if let known = state.directory, known.cluster == cluster { return known }
@@ -72,7 +81,7 @@ final class BackupStorage: Sendable {
   func noteBegun(base: ArchiveName) { self.state.withLock { _ = $0.pendingBases.insert(base) } }
   func noteEnded(base: ArchiveName) { self.state.withLock { _ = $0.pendingBases.remove(base) } }
 
-  /// Notes uploaded backups, and returns whether one of them is the newest so far.
+  /// Records uploaded backups, and returns whether one of them is newer than all known before.
   @discardableResult
   func noteUploaded(_ backups: [ScheduledBackup]) -> Bool {
     self.state.withLock { state in
@@ -86,14 +95,18 @@ final class BackupStorage: Sendable {
 
   // MARK: Losses
 
-  /// The losses of the last interval; the next backup would otherwise hide them within seconds.
+  /// The losses within the last backup interval.
+  ///
+  /// They are reported for that long because the next backup would otherwise hide them within
+  /// seconds.
   var losses: [BackupLoss] {
     let now: Instant = self.clock.now()
     return self.state.withLock { $0.losses }.filter { now < $0.value }.keys
       .sorted { $0.description < $1.description }
   }
 
-  /// Compares the complete backups in the directory with those of the last listing, and reports if all are gone.
+  /// Compares the complete backups in the directory with those of the last listing, and reports if
+  /// all are gone.
   func noteListing(
     _ backups: [ScheduledBackup], of directory: BackupDirectory, _ logger: NodeLogger
   ) {
@@ -109,9 +122,11 @@ final class BackupStorage: Sendable {
       guard let last = former.last, !former.contains(where: backups.contains),
         backups.last?.number ?? 0 <= last.number
       else { return false }
-      // A backup that waits for its upload is replaced under the same number, possibly by another server.
+      // A backup that waits for its upload is replaced under the same number, possibly by another
+      // server.
       guard self.isSoleCopy || !backups.contains(where: { last < $0 }) else { return false }
-      // The numbers have begun anew so long ago that these backups would have expired since.
+      // If the numbering has restarted and enough newer backups exist, the missing ones would have
+      // expired anyway.
       guard backups.count(where: { $0.time > last.time }) < self.schedule.keptCount else {
         return false
       }
@@ -124,7 +139,7 @@ final class BackupStorage: Sendable {
       self.isSoleCopy ? .error : .warning, "backups have vanished", ["directory": directory.path])
   }
 
-  /// Lets the next process compare its first listing with the last one of this process.
+  /// Saves the current listing, so that the first one after a restart can be compared with it.
   func storeListing() {
     let listing: BackupListing? = self.state.withLock { state in
       state.directory.map {
@@ -134,12 +149,14 @@ final class BackupStorage: Sendable {
     if let listing { self.listingFile?.store(listing) }
   }
 
-  /// Notes that this server is about to delete backups, which therefore do not vanish.
+  /// Records that this server is about to delete backups, so that they are not reported as
+  /// vanished.
   func noteExpired(_ backups: [ScheduledBackup]) {
     self.state.withLock { $0.listed.removeAll(where: backups.contains) }
   }
 
-  /// Takes a step of the ``BackupCleanup``, and reports what that has deleted.
+  /// Runs one step of a ``BackupCleanup``, and reports any deletion in the log output and in
+  /// `losses`.
   func makeRoom(
     in directory: BackupDirectory, on volume: BackupVolume, _ logger: NodeLogger,
     by step: @escaping @Sendable (BackupCleanup) throws -> BackupCleanup.Outcome
@@ -158,7 +175,9 @@ final class BackupStorage: Sendable {
     return .deleted(what)
   }
 
-  /// Whether the directory has the only copy of its files; the local copies of uploaded ones are no loss.
+  /// Whether the directory has the only copy of its files.
+  ///
+  /// With an upload, deleting local files is not a loss.
   private var isSoleCopy: Bool { self.schedule.upload == nil }
 
   private var endOfReport: Instant { self.clock.now() + self.schedule.interval }

@@ -9,17 +9,18 @@ extension BackupUpload {
   /// schedule.upload = try BackupUpload(command: ["rclone", "copyto", "%p", "backups:%f"])
   /// ```
   ///
-  /// In the arguments, `%p` stands for ``File/path``, `%f` for ``File/name``, and `%%` for `%`. No shell
-  /// reads them. The exit status 0 means that the file is stored. Any other end is a failure, whose error
-  /// has the end of the program's standard error, without what may be a secret from the arguments.
+  /// In the arguments, `%p` stands for ``File/path``, `%f` for ``File/name``, and `%%` for `%`. No
+  /// shell interprets them. Exit status 0 means that the file is stored. Anything else is a
+  /// failure, whose error includes the end of the program's standard error, with possible secrets
+  /// from the arguments removed.
   ///
-  /// The program gets the environment and the working directory of this process, and no input. Its standard
-  /// output is discarded. It has a process group of its own, so that Ctrl-C does not reach it. That group
-  /// is killed when the program ends, or when the upload is cancelled.
+  /// The program gets the environment and the working directory of this process, and no input. Its
+  /// standard output is discarded. It has a process group of its own, so that Ctrl-C does not reach
+  /// it. That group is killed when the program ends, or when the upload is cancelled.
   ///
   /// - Parameter command: The program, which is searched in `PATH`, and its arguments.
-  /// - Throws: `ClusterError` of the kind `invalid` if the command is empty, lacks `%p`, or has an unknown
-  ///   placeholder.
+  /// - Throws: `ClusterError` of the kind `invalid` if the command is empty, lacks `%p`, or has an
+  ///   unknown placeholder.
   public init(command: [String]) throws(ClusterError) {
     let parsed: UploadCommand = try UploadCommand(command)
     self.init(.command(command)) { file in try await parsed.run(for: file) }
@@ -40,13 +41,14 @@ extension BackupUpload: CustomStringConvertible, CustomReflectable {
     }
   }
 
-  /// Has no children, so that `dump` prints no secrets either.
+  /// A mirror without children, so that `dump` does not print secrets either.
   public var customMirror: Mirror { Mirror(self, children: [:]) }
 }
 
-/// The command of an upload, with its placeholders.
+/// A parsed upload command, whose placeholders are filled in for each file.
 ///
-/// Arguments may hold secrets, so no error repeats one: errors name the program, and an argument by its number.
+/// Arguments may hold secrets, so no error repeats one: errors name the program, and an argument by
+/// its number.
 private struct UploadCommand: Sendable {
   /// Why a run has not stored its file.
   struct Failure: Error, CustomStringConvertible {
@@ -59,12 +61,14 @@ private struct UploadCommand: Sendable {
     case name
   }
 
-  /// The most processes at once; only those that cannot be killed, as on a volume that hangs, add up to it.
+  /// The maximum number of concurrent processes.
+  ///
+  /// It is reached only if processes cannot be killed, as on a volume that hangs.
   private static let processesMax: Int = 64
 
   private let programName: String
   private let words: [[Part]]
-  /// The empty start of each run's standard error.
+  /// An empty `ErrorTail` that hides the arguments, which each run copies.
   private let errors: ErrorTail
   private let processCount: Guarded<Int> = Guarded(0)
 
@@ -93,12 +97,16 @@ private struct UploadCommand: Sendable {
       })
   }
 
-  /// The program for messages, without arguments or values that were put into its word by mistake.
+  /// Returns the quoted program name for messages.
+  ///
+  /// It is cut at the first space or `=`, in case arguments or secrets were put into the same word
+  /// by mistake.
   static func name(ofProgram program: String) -> String {
     let name: Substring = program.prefix { $0 != "=" && !$0.isWhitespace }
     return "'\(TerminalText.printable(name))\(name.endIndex == program.endIndex ? "" : "…")'"
   }
 
+  /// Splits a word into text and placeholders; `label` identifies the word in errors.
   private static func parts(of word: String, called label: String) throws(ClusterError) -> [Part] {
     guard !word.utf8.contains(0) else {
       throw ClusterError(.invalid, "the command's \(label) has a NUL character")
@@ -139,6 +147,7 @@ private struct UploadCommand: Sendable {
     }
   }
 
+  /// Runs the command for one file, and throws unless it exits with status 0.
   func run(for file: BackupUpload.File) async throws {
     try Task.checkCancellation()
     let count: Int = self.processCount.withLock { count in

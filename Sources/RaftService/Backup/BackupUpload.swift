@@ -1,24 +1,26 @@
-/// Takes the finished files of a ``BackupSchedule`` away from a server, for example to a bucket.
+/// Copies the finished files of a ``BackupSchedule`` from a server to other storage, such as a
+/// bucket.
 ///
-/// It must return only when the file is stored under its name, and throw otherwise. A failed upload is retried
-/// and reported, and delays no write. One that takes too long is cancelled.
+/// An upload must return only when the file is stored under its name, and throw otherwise. A failed
+/// upload is retried and reported, and does not delay writes. One that takes too long is cancelled.
 ///
-/// A server uploads several files at once, and may upload a file more than once. A name never stands for two
-/// contents, whichever server uploads it. The library never lists or deletes what it has uploaded.
+/// A server uploads several files at once, and may upload a file more than once. A given name
+/// always has the same content, whichever server uploads it. The library never lists or deletes
+/// what it has uploaded.
 public struct BackupUpload: Hashable, Sendable {
   /// A finished file of a backup or of the archived log.
   public struct File: Hashable, Sendable {
     /// The name to store it under, which is its path below ``BackupSchedule/directory``.
     ///
-    /// It has only ASCII letters, digits, `-`, `.` and `/`. Files that are copied back under these names form a
-    /// directory from which ``LogArchive`` restores.
+    /// It has only ASCII letters, digits, `-`, `.` and `/`. Files that are copied back under these
+    /// names form a directory from which ``LogArchive`` restores.
     public let name: String
     /// The path to read it from; the upload must not change, move or delete the file.
     public let path: String
     /// The length of the file.
     public let byteCount: Int
 
-    /// Describes a file, as for the test of an upload.
+    /// Creates the description of a file, for example to test an upload.
     public init(name: String, path: String, byteCount: Int) {
       self.name = name
       self.path = path
@@ -26,7 +28,7 @@ public struct BackupUpload: Hashable, Sendable {
     }
   }
 
-  /// What makes two uploads equal.
+  /// The value by which uploads are compared, since closures cannot be.
   enum Identity: Hashable, Sendable {
     /// A random number, which copies of the value share.
     case closure(UInt64)

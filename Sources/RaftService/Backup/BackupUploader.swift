@@ -3,10 +3,12 @@ import RaftCluster
 import RaftConcurrency
 import RaftFiles
 
-/// Calls a ``BackupUpload``, which is the application's code and may fail or hang.
+/// Calls a ``BackupUpload`` with timeouts and retries, since it is application code that may fail
+/// or hang.
 ///
-/// Each call runs in a task of its own, which is cancelled and left behind at its time limit. So no upload holds
-/// up a shutdown, and a limit on the running calls keeps those that ignore their cancellation from piling up.
+/// Each call runs in its own task, which is cancelled and abandoned at its timeout, so no upload
+/// can hold up a shutdown. A limit on running calls keeps those that ignore cancellation from
+/// piling up.
 final class BackupUploader: Sendable {
   /// Why a file is not uploaded.
   struct Failure: Error, CustomStringConvertible {
@@ -17,7 +19,8 @@ final class BackupUploader: Sendable {
 
   private static let filesAtOnce: Int = 4
   private static let runningCountMax: Int = 32
-  /// The pauses before the further attempts at a file; a bucket fails single requests now and then.
+  /// The delays before the retries of a file, since object stores occasionally fail single
+  /// requests.
   private static let pauses: [Duration] = [.milliseconds(500), .seconds(1)]
 
   private let upload: BackupUpload
@@ -25,14 +28,14 @@ final class BackupUploader: Sendable {
   private let volume: BackupVolume
   private let runningCount = Guarded<Int>(0)
 
-  /// Creates it for the files below the directory of a schedule.
+  /// Creates an uploader for the files below `root`, the directory of the schedule.
   init(_ upload: BackupUpload, from root: String, on volume: BackupVolume) {
     self.upload = upload
     self.root = root
     self.volume = volume
   }
 
-  /// Uploads files, several at once, and begins no further one after a failure.
+  /// Uploads files, several at once, and starts no more after one has failed.
   ///
   /// - Parameters:
   ///   - names: The paths below the directory of the schedule.
@@ -53,7 +56,7 @@ final class BackupUploader: Sendable {
     if let failure = failure.current { throw failure }
   }
 
-  /// Uploads the file at this path below the directory of the schedule.
+  /// Uploads one file, given by its path below the directory of the schedule, with a few retries.
   func upload(_ name: String) async throws(Failure) {
     for pause in Self.pauses {
       do { return try await self.attempt(name) } catch {
@@ -94,7 +97,7 @@ final class BackupUploader: Sendable {
       }
     }
     defer { task.cancel() }
-    // This is enough at 1 Mbit/s.
+    // Allow a minute, plus the time to send the file at 1 Mbit/s.
     let seconds: Int = 60 + file.byteCount >> 17
     switch await outcome.value(within: .seconds(seconds), on: clock) {
     case .success?: return

@@ -3,25 +3,33 @@ import RaftCluster
 import RaftConcurrency
 import RaftFiles
 
-/// Writes one scheduled backup, uploads it, and deletes what has expired.
+/// Writes a scheduled backup, uploads it, and deletes what has expired.
 ///
-/// A backup that is written but not uploaded does not count, and so deletes nothing. It is kept as *pending*, and the
-/// next attempt only continues its upload, until a newer backup is due and has been written.
+/// If the schedule has an upload, a backup counts only once it is uploaded, and until then it
+/// expires nothing. It stays *pending*, and further attempts only resume its upload. After one
+/// interval a newer backup is written, and replaces the pending one under the same number. An
+/// outage of the upload therefore neither fills the volume with backups nor expires the archived
+/// log.
 final class BackupWriter: Sendable {
   /// The volume was full, and old files were deleted for the next attempt.
   struct RoomWasMade: Error {}
 
-  /// How many attempts in a row may end with ``RoomWasMade``; the next one fails.
+  /// How many attempts in a row may end with ``RoomWasMade`` before a full volume is reported as a
+  /// failure.
   ///
-  /// Each upload of the log leaves more to delete, also when no deletion can ever make the backup fit.
+  /// Without a limit, retries might never end: each upload of the log leaves more to delete, even
+  /// if the backup can never fit.
   private static let retryCountMax: Int = 3
 
   private let storage: BackupStorage
   private let volume: BackupVolume
   private let uploader: BackupUploader?
-  /// The files of the pending backup that are uploaded; a host's backup may have thousands.
+  /// The files of the pending backup that are already uploaded, which a retry skips.
+  ///
+  /// A host's backup may have thousands.
   private let uploadedNames = Guarded<Set<String>>([])
-  /// When the pending backup began, or a newer one has last failed, in seconds since 1970.
+  /// When the pending backup began, or when an attempt to replace it last failed, in seconds since
+  /// 1970.
   private let pendingSince = Guarded<Int>(0)
   /// How many attempts in a row have ended with ``RoomWasMade``.
   private let retryCount = Guarded<Int>(0)
@@ -36,9 +44,9 @@ final class BackupWriter: Sendable {
     }
   }
 
-  /// Returns the backup that now counts.
+  /// Writes a backup or resumes the pending one, uploads it if required, and returns it.
   ///
-  /// - Parameter time: The present, in seconds since 1970.
+  /// - Parameter time: The current time, in seconds since 1970.
   func backUp(_ server: RaftServer<some StateMachine>, in directory: BackupDirectory, at time: Int)
     async throws -> ScheduledBackup
   {
@@ -74,13 +82,15 @@ final class BackupWriter: Sendable {
     await self.trimLog(by: retention, in: directory, logger)
   }
 
+  /// Returns the retention for these backups, or `nil` while no backup counts yet.
   private func retention(of backups: [ScheduledBackup]) -> BackupRetention? {
     let uploaded: ScheduledBackup? = self.storage.uploaded
     guard self.uploader == nil || uploaded != nil else { return nil }
     return BackupRetention(self.schedule, backups: backups.filter(\.isComplete), uploaded: uploaded)
   }
 
-  /// Writes a backup, unless the pending one is recent, or the volume has no room for another.
+  /// Writes a new backup, or returns the pending one if that is recent or the volume has no room
+  /// for another.
   private func nextBackup(
     of server: RaftServer<some StateMachine>, in directory: BackupDirectory, at time: Int
   ) async throws -> ScheduledBackup {
@@ -102,7 +112,9 @@ final class BackupWriter: Sendable {
     return backup
   }
 
-  /// The new backup takes the number of the pending one, so that an outage of the upload expires no log.
+  /// Writes the next backup, and frees space if the volume is full.
+  ///
+  /// The new backup reuses the number of `pending`, so that an outage of the upload expires no log.
   private func write(
     of server: RaftServer<some StateMachine>, in directory: BackupDirectory, at time: Int,
     replacing pending: ScheduledBackup?
@@ -127,7 +139,8 @@ final class BackupWriter: Sendable {
     } catch let error as HostBackupError where error.incompleteBackup != nil {
       await self.delete(
         incomplete.dropLast(self.schedule.keptCount - 1), in: directory, server.logger)
-      // The incomplete backup has the latest data of its groups. The attempt has failed in any case.
+      // Upload the incomplete backup if possible, since it has the latest data of its groups. The
+      // attempt counts as failed either way.
       self.uploadedNames.withLock { $0 = [] }
       try? await self.upload(next.incomplete, in: directory)
       throw error
@@ -140,7 +153,8 @@ final class BackupWriter: Sendable {
     }
   }
 
-  /// Returns a description of the content.
+  /// Writes the backup of a server or of all groups of a host, and returns a description of its
+  /// content.
   private func write(
     _ backup: ScheduledBackup, of server: RaftServer<some StateMachine>,
     in directory: BackupDirectory
@@ -158,6 +172,7 @@ final class BackupWriter: Sendable {
     ).description
   }
 
+  /// Uploads the remaining files of a backup, ending with the one that completes it.
   private func upload(_ backup: ScheduledBackup, in directory: BackupDirectory) async throws {
     guard let uploader else { return }
     var names: [String] = try await self.volume.run { try directory.uploadNames(of: backup, $0) }
@@ -170,7 +185,8 @@ final class BackupWriter: Sendable {
     try await uploader.upload(last)
   }
 
-  /// Deletes old files until such a backup would fit, and returns whether there were any.
+  /// Deletes old files until a backup of the size of `backup` would fit, and returns whether it
+  /// deleted any.
   private func makeRoom(
     forOneLike backup: ScheduledBackup?, in directory: BackupDirectory, _ logger: NodeLogger
   ) async -> Bool {

@@ -2,10 +2,10 @@ import RaftFiles
 import RaftPlatform
 
 extension FileSystem {
-  /// Creates a directory of backups durably, and lets the group write there if it may write in the parent.
+  /// Creates a backup directory durably, and makes it group-writable if its parent is.
   ///
-  /// Servers that share a volume can run under different user numbers with a common group. Each must be able to
-  /// add and delete files in the directories that another has created.
+  /// Servers that share a volume may run under different user IDs with a common group. Each must be
+  /// able to add and delete files in the directories that another has created.
   func createSharedDirectory(_ path: String) throws(FileError) {
     guard self.lacks(path) else { return try self.createDirectoryDurably(path) }
     try self.createDirectoryDurably(path)

@@ -2,25 +2,29 @@ import Raft
 import RaftCluster
 import RaftConcurrency
 
-/// Replaces the state of a group with a backup through one server, which may be in another process.
+/// The client's side of replacing a group's state with a backup.
 ///
-/// The group must serve until the backup is known to be usable, and its name must never be free, or the
-/// application would create it empty. So the registry stages a successor, which is filled like any restored
-/// group, and which gets the name in one entry when a majority of its replicas has the state.
+/// It works through one server, which may be in another process. The group must keep serving until
+/// the backup is known to be usable. Its name must never be free, or the application could create
+/// an empty group under it. The registry therefore stages a *successor*, which is filled like any
+/// restored group. Once a majority of its replicas has the state, a single registry entry swaps it
+/// in.
 ///
-/// Until that entry the group is untouched, and a successor that is left behind is discarded. After it, the
-/// hosts complete the replacement without this client.
+/// Before that entry, the group is untouched, and an abandoned successor is discarded. After it,
+/// the hosts complete the replacement without this client.
 struct GroupReplacement: Sendable {
   typealias Location = HostBackupCall.Location
 
-  /// A request to the server; each can be repeated.
+  /// A request to the server, which is always safe to repeat.
   enum Call: Hashable, Sendable, Codable {
-    /// Returns the location of a new successor, or of the client's own if that can still be filled.
+    /// Asks for the location of a successor to fill.
     ///
-    /// A new one needs room for a backup of so many bytes.
+    /// The server returns `own`, which this client staged earlier, if that can still be filled.
+    /// Otherwise it stages a new one, which needs room for a backup of `byteCount` bytes.
     case stage(String, own: UInt64?, byteCount: UInt64)
     /// Gives the name to a filled successor, and waits briefly until the former group cannot serve.
     case swap(String, number: UInt64)
+    /// Removes a successor that has not been swapped in.
     case discard(String, number: UInt64)
   }
 
@@ -32,18 +36,19 @@ struct GroupReplacement: Sendable {
     case failed(ClusterError)
   }
 
-  /// How often a filled successor may be lost to changes of the group's replicas.
+  /// How many successors to fill before giving up, if changes of the group's replicas keep
+  /// discarding them.
   private static let roundsMax: Int = 3
 
   let name: String
   let client: HostBackupClient
   let send: @Sendable (Call) async throws -> Response
 
-  /// Returns when only the restored state serves.
+  /// Replaces the group's state, and returns once the old state can no longer be served.
   ///
   /// - Parameter path: A backup file, or the backup of a host that has the group.
-  /// - Throws: `ClusterError`, of the kind `outcomeUnknown` if the group may be replaced; `StorageError`;
-  ///   `CancellationError` only if the group is unchanged.
+  /// - Throws: `ClusterError`, of the kind `outcomeUnknown` if the group may be replaced;
+  ///   `StorageError`; `CancellationError` only if the group is unchanged.
   func run(restoring path: String) async throws {
     try RaftHost<GroupRegistry>.check(self.name)
     let file: String =
@@ -73,7 +78,8 @@ struct GroupReplacement: Sendable {
           }
         }
         guard response == .discarded else { return }
-        // If it had the name after all, a later group has that now, and the next staging is rejected.
+        // If an earlier attempt did swap it in, another replacement has superseded it since, and
+        // the registry rejects the next staging.
       }
       throw ClusterError(.unavailable, "its replicas keep changing: repeat when they are settled")
     } catch {
@@ -82,7 +88,7 @@ struct GroupReplacement: Sendable {
     }
   }
 
-  /// Adds to an error what has become of the group.
+  /// Rewrites an error to say whether the group is unchanged or may have been replaced.
   private func explained(_ error: any Error, mayBeSwapped: Bool) -> any Error {
     let cause: ClusterError? = error as? ClusterError
     guard !mayBeSwapped else {
@@ -96,7 +102,9 @@ struct GroupReplacement: Sendable {
       "the group '\(self.name)' is not replaced: \(cause.message)")
   }
 
-  /// Tries once, also after a cancellation; otherwise the hosts discard the successor later.
+  /// Makes one attempt to discard a successor, even if the task is cancelled.
+  ///
+  /// If that fails, the hosts discard it later.
   private func discard(_ number: UInt64) async {
     let task = Task(executorPreference: self.client.clock.taskExecutor) {
       _ = try? await self.send(.discard(self.name, number: number))
@@ -111,7 +119,7 @@ struct GroupReplacement: Sendable {
     return response
   }
 
-  /// Repeats the body after errors that may pass, until it has made no progress for the client's limit.
+  /// Retries `body` after transient errors, until it has made no progress for the client's limit.
   private func retrying<Value>(_ body: (inout FillProgress) async throws -> Value) async throws
     -> Value
   {

@@ -3,29 +3,42 @@ import RaftCluster
 import RaftConcurrency
 import RaftFiles
 
-/// Backs up and restores all groups through one server, which may be in another process.
+/// Backs up and restores all groups of a cluster of hosts through one server.
+///
+/// That server may be in another process, so `raftctl` and `RaftHost` share this code. It locates
+/// each group and relays calls to its replicas. Groups are processed a few at a time and retried
+/// individually, so that one failing group does not prevent the backup or restore of the others.
+///
+/// A restore first reserves every name with a group that has no leader, and then uploads each file
+/// to the one replica that may bootstrap that group. It never overwrites a group that may have
+/// data, so it can be repeated after any failure.
 struct HostBackupClient: Sendable {
   typealias Location = HostBackupCall.Location
 
   /// How many groups are copied at once; a server sends no more backups than that at a time.
   private static let groupsAtOnce = 4
-  /// After so many groups have used up their time, the others are not retried.
+  /// The number of groups that may exhaust their retries before the remaining ones get a single
+  /// attempt.
   private static let timeoutsMax = 8
-  /// After so many in a row have not responded, the others are not tried.
+  /// The number of consecutive groups that may fail with transient errors before the remaining ones
+  /// are skipped.
   private static let silentMax = 64
   static let unexpected = ClusterError(.unsupported, "the response is not part of a backup")
-  /// The remedy if a group is in the way of its restore.
+  /// The advice for an error message when an existing group prevents its restore.
   static let replaceAdvice: String = "to overwrite it, restore it with --group and --replace"
 
   /// How long a group is retried after its first failure.
   let limit: Duration
   var clock: any NodeClock = SystemClock()
   let send: @Sendable (HostBackupCall) async throws -> HostBackupCall.Response
-  /// Takes a line for people whenever there is progress.
+  /// Called with a human-readable line whenever there is progress.
   var progress: (@Sendable (String) -> Void)?
 
   // MARK: Backing up
 
+  /// Backs up all groups with linearizable consistency.
+  ///
+  /// - Parameter other: The path to use instead of `path` if some groups cannot be copied.
   func backUp(to path: String, ifIncomplete other: String? = nil, on volume: BackupVolume? = nil)
     async throws -> HostBackupInfo
   {
@@ -40,7 +53,7 @@ struct HostBackupClient: Sendable {
     }
   }
 
-  /// Backs up what the one server has applied.
+  /// Backs up what the contacted server has applied, which needs no majority.
   func backUpLocally(to path: String) async throws -> HostBackupInfo {
     guard case .listedLocally(let info, let names, let replicas) = try await self.call(.listLocally)
     else { throw Self.unexpected }
@@ -54,15 +67,21 @@ struct HostBackupClient: Sendable {
     }
   }
 
-  /// Downloads the groups; throws if the volume fails, which is not the fault of a group.
+  /// Downloads the backups of groups into a directory, and returns them with the failures of the
+  /// others.
   ///
-  /// `source` returns the number of a group and the server for an attempt, or `nil` if it was removed.
+  /// `source` returns a group's number and the server to use for an attempt, or `nil` if the group
+  /// was removed.
+  ///
+  /// - Throws: `StorageError` if the local volume fails, since that is not the fault of any one
+  ///   group.
   private func copy(
     _ names: [String], to directory: String, on volume: BackupVolume,
     _ consistency: ReadConsistency,
     from source: @escaping @Sendable (String, _ attempt: Int) async throws -> (UInt64, NodeID)?
   ) async throws -> ([HostBackupInfo.Group], HostBackupError?) {
-    let (groups, fault) = (Guarded<[HostBackupInfo.Group]>([]), Promise<StorageError>())
+    let groups = Guarded<[HostBackupInfo.Group]>([])
+    let fault = Promise<StorageError>()
     let failure = try await self.forEach(names, as: "copied") { index, attempt in
       guard fault.current == nil, let (number, server) = try await source(names[index], attempt)
       else { return }
@@ -82,7 +101,8 @@ struct HostBackupClient: Sendable {
 
   // MARK: Restoring
 
-  /// Reserves all names, then fills the groups; returns those that had this backup already.
+  /// Reserves all names, fills the groups, and returns those that were already restored from this
+  /// backup.
   ///
   /// - Parameter only: The one group to restore; by default all are.
   func restore(from path: String, only: String? = nil) async throws -> [String] {
@@ -121,20 +141,21 @@ struct HostBackupClient: Sendable {
     return kept.withLock { $0.sorted() }
   }
 
-  /// The description of a backup, or of the part of it that is one group.
+  /// Reads the manifest of a backup, reduced to one group if `name` is given.
   private static func read(_ path: String, only name: String?) async throws -> HostBackupInfo {
     var backup: HostBackupInfo = try await HostBackupInfo.read(path)
     guard let name else { return backup }
-    // A corrupt file must not leave the name reserved.
+    // Verify the file first, so that a corrupt one does not leave the name reserved.
     _ = try await HostBackupInfo.file(of: name, in: path)
     backup.groups.removeAll { $0.name != name }
     backup.missing = nil
     return backup
   }
 
-  /// Fills those groups that the registry began with, and that have never had data.
+  /// Fills the groups that were reserved when the registry was bootstrapped, and that have never
+  /// had data.
   ///
-  /// Several servers may do so at once; each begins with the groups that it restores itself.
+  /// Several servers may do this at once. Each begins with the groups that it bootstraps itself.
   func fillReserved(of backup: HostBackupInfo, in path: String, at server: NodeID) async throws {
     var failure: HostBackupError?
     for isOwn in [true, false] {
@@ -153,7 +174,11 @@ struct HostBackupClient: Sendable {
     if let failure { throw failure }
   }
 
-  /// `nil` only if the replicas that may have restored the group respond that they are empty.
+  /// Returns a server whose replica of the group has data, or `nil` if the group is certainly
+  /// empty.
+  ///
+  /// - Throws: `ClusterError` if a replica that may have data does not respond, or if a former
+  ///   first replica is still restoring the group.
   private func serverWithData(of name: String, at location: Location) async throws -> NodeID? {
     var failures: [NodeID: ClusterError] = [:]
     for server in location.servers {
@@ -165,7 +190,8 @@ struct HostBackupClient: Sendable {
         continue
       }
       if state == .filled { return server }
-      // A move has changed the first replica, and two must not bootstrap.
+      // A move has changed which replica is first. Wait, since two replicas must not both
+      // bootstrap.
       if state == .filling, server != location.restorer {
         throw ClusterError(.unavailable, "server \(server) is still restoring it")
       }
@@ -193,7 +219,8 @@ struct HostBackupClient: Sendable {
       file, group.backup, of: group.name, on: .of(directory), to: location, continuing: &state)
   }
 
-  /// Fills a group with a verified file, and returns when a majority of its replicas has that state.
+  /// Fills a group with a verified file, and returns when a majority of its replicas has that
+  /// state.
   func upload(
     _ path: String, _ backup: BackupInfo, of name: String, on volume: BackupVolume,
     to location: Location, continuing state: inout FillProgress
@@ -219,13 +246,16 @@ struct HostBackupClient: Sendable {
     do {
       try await self.fill(location, at: server, with: backup, &state)
     } catch let error as ClusterError where error.kind == .invalid && state.isResumed {
-      // Pieces are not synced, so only a file that was sent in one attempt shows that the backup is unusable.
+      // Pieces are not synced, so a crash between attempts may have corrupted the server's copy.
+      // Send the file again before concluding that the backup is unusable.
       guard state.deadline?.isOver != true else { throw error }
       state.startOver()
       throw ClusterError(.unavailable, error.message)
     }
   }
 
+  /// Asks the server to restore the uploaded file, and polls until a majority of the group has the
+  /// state.
   private func fill(
     _ location: Location, at server: NodeID, with backup: BackupInfo, _ state: inout FillProgress
   ) async throws {
@@ -259,7 +289,10 @@ struct HostBackupClient: Sendable {
     return bytes
   }
 
-  /// `nil` if there is no such group.
+  /// Returns the location of a group, or `nil` if there is no such group.
+  ///
+  /// - Parameter isReserving: Whether to create a missing group, without a leader, to reserve its
+  ///   name.
   func locate(_ name: String, isReserving: Bool = false) async throws -> Location? {
     do {
       guard
@@ -272,7 +305,8 @@ struct HostBackupClient: Sendable {
     }
   }
 
-  /// Runs the body for each group, and again after a `ClusterError` that may pass.
+  /// Runs `body` for each group, a few at a time, and retries it after any `ClusterError` except
+  /// `invalid`.
   ///
   /// - Returns: The groups that have failed, if there are any.
   private func forEach(
@@ -297,9 +331,8 @@ struct HostBackupClient: Sendable {
           }
           return state.withLock { $0.silent = 0 }
         } catch {
-          let (cause, end) = (
-            error as? ClusterError, deadline ?? self.clock.deadline(in: self.limit)
-          )
+          let cause = error as? ClusterError
+          let end = deadline ?? self.clock.deadline(in: self.limit)
           let mayPass = cause != nil && cause?.kind != .invalid
           guard mayPass, isRetried, await end.pause(for: backoff.next()) else {
             return state.withLock {

@@ -3,12 +3,14 @@ import RaftConcurrency
 import RaftFileStore
 import RaftFiles
 
-/// The file `BACKUPS` in a server's data directory, which carries its ``BackupListing`` over a restart.
+/// The file `BACKUPS` in a server's data directory, which preserves its ``BackupListing`` across
+/// restarts.
 ///
-/// A volume that is not mounted looks like one that was never used, and neither a single server nor one with a
-/// directory of its own has a peer that knows better. So the evidence is kept on the disk of the data.
+/// A backup volume that is not mounted looks like one that was never used. A server without peers,
+/// or with a directory of its own, cannot ask anybody which is the case. The evidence is therefore
+/// kept on the data disk.
 ///
-/// Nothing depends on the file. It is written on a thread for which nobody waits, and one that is missing,
+/// The file only serves to report a loss. It is written in the background, and one that is missing,
 /// corrupt or about another directory counts as an empty listing.
 final class ListingFile: Sendable {
   private struct State {
@@ -22,7 +24,8 @@ final class ListingFile: Sendable {
   private let files: any FileSystem
   private let state: Guarded<State>
 
-  /// Reads the file in the directory of a store; `nil` for other stores than those of `RaftFileStore`.
+  /// Reads the file in the directory of a store; `nil` for other stores than those of
+  /// `RaftFileStore`.
   init?(beside store: any LogStore) {
     guard let root = (store as? FileLogStore)?.root else { return nil }
     self.path = FilePath.joining(root.path, "BACKUPS")
@@ -38,7 +41,9 @@ final class ListingFile: Sendable {
     self.state.withLock { $0.stored?.directory == directory ? $0.stored : nil }
   }
 
-  /// Begins to store a listing that has changed; if that fails or the disk is busy, the next call tries again.
+  /// Starts to write the listing in the background, if it has changed.
+  ///
+  /// If the write fails or an earlier one is still running, the next call tries again.
   func store(_ listing: BackupListing) {
     let isDue: Bool = self.state.withLock { state in
       guard state.stored != listing, !state.isWriting else { return false }
@@ -56,7 +61,10 @@ final class ListingFile: Sendable {
     if isBegun != true { self.state.withLock { $0.isWriting = false } }
   }
 
-  /// Replaces the file without a sync of the directory, whose failure would also affect the store's own files.
+  /// Replaces the file by a rename.
+  ///
+  /// The directory is not synced, because a failure of that sync would also affect the store's own
+  /// files.
   private func write(_ bytes: [UInt8]) throws(FileError) {
     let draft: String = self.path + ".new"
     let file: any File = try self.files.open(draft, .createIfMissing)

@@ -8,9 +8,9 @@ extension RaftHost: BackedUpHost {
   /// Writes all groups and their names to a new directory, at any server, while writes continue.
   ///
   /// The backup has every group that exists throughout the call, with every write that was
-  /// acknowledged before it. Each group is copied at a moment of its own: of two writes to different
-  /// groups during the call, the backup may have only the later one. Groups that are created or
-  /// removed meanwhile may be missing.
+  /// acknowledged before it. Each group is copied at a moment of its own: of two writes to
+  /// different groups during the call, the backup may have only the later one. Groups that are
+  /// created or removed meanwhile may be missing.
   ///
   /// The directory appears only when its files are durable and verified. If some groups cannot be
   /// copied, it has the others and is marked as incomplete, and the call fails.
@@ -29,10 +29,11 @@ extension RaftHost: BackedUpHost {
     }
   }
 
-  /// Writes a backup of all groups; with `.local`, of what this server has applied, which needs no majority.
+  /// Writes a backup of all groups; with `.local`, of what this server has applied, which needs no
+  /// majority.
   ///
-  /// A local backup may lack acknowledged writes and groups. It is incomplete if this server knows of
-  /// a group of which it has no working replica.
+  /// A local backup may lack acknowledged writes and groups. It is incomplete if this server knows
+  /// of a group of which it has no working replica.
   ///
   /// - Throws: The errors of ``backUp(to:retryingFor:)``.
   @discardableResult
@@ -48,6 +49,8 @@ extension RaftHost: BackedUpHost {
   var storeIncarnation: Incarnation { self.store.incarnation }
   var machineName: String { BackupHeader.name(of: Machine.self) }
 
+  /// The running replicas as the archiver sees them, except those that a replacement still
+  /// withholds.
   var archivedReplicas: [ArchivedReplica] {
     self.releasedReplicas.compactMap { replica in
       replica.server.flatMap { ArchivedReplica($0, number: replica.log.group, name: replica.name) }
@@ -59,6 +62,7 @@ extension RaftHost: BackedUpHost {
     return replica.server.flatMap { ArchivedReplica($0, number: group, name: replica.name) }
   }
 
+  /// Handles a request of a `HostBackupClient`, and returns any error as a response.
   func respond(to call: HostBackupCall) async -> HostBackupCall.Response {
     do {
       switch call {
@@ -74,7 +78,7 @@ extension RaftHost: BackedUpHost {
         }
         // After a restart, the registry here may not have applied the creation of a replica yet.
         let groups = try await self.registry.node.read { $0.groups }
-        // One whose name is corrupt counts as missing.
+        // Omit a replica whose stored name is corrupt; its group then counts as missing.
         let replicas = self.replicas.all.map { ($0.name, $0.log.group) }.filter { name, number in
           guard let group = groups[name] else {
             return !name.isEmpty && !self.replicas.withheld.contains(number)
@@ -114,14 +118,19 @@ extension RaftHost: BackedUpHost {
     }
   }
 
+  /// Returns the manifest of a new backup, without any groups yet.
   private func emptyBackup(at time: Timestamp) async throws -> HostBackupInfo {
     HostBackupInfo(
       cluster: self.registry.node.metrics.cluster, node: self.member.id, createdAt: time,
       machineVersion: try await self.registry.node.read { $0.machineVersion } ?? 1, groups: [])
   }
 
+  /// Returns the location of a group, with the best sources for a backup first.
+  ///
+  /// Servers that respond come first, then those with a settled replica, then this one.
   func location(of group: GroupRegistry.Group) -> HostBackupCall.Location {
-    let (present, assigned) = (self.nodes.present, group.assignments.map(\.server))
+    let present = self.nodes.present
+    let assigned = group.assignments.map(\.server)
     let steady = assigned.filter { !group.arriving.contains($0) && !group.lost.contains($0) }
     func rank(_ id: NodeID) -> (Int, Int, Int) {
       (present.contains(id) ? 0 : 1, steady.contains(id) ? 0 : 1, id == self.member.id ? 0 : 1)
@@ -133,6 +142,7 @@ extension RaftHost: BackedUpHost {
       hasLostMajority: !Redundancy(of: assigned) { _ in true }.works(margin: group.lost.count))
   }
 
+  /// Performs a step of a backup or restore on the local replica of a group.
   private func perform(_ step: HostBackupCall.Step, in group: UInt64) async throws
     -> HostBackupCall.Response
   {

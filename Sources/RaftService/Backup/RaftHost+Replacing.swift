@@ -6,32 +6,33 @@ import RaftFileStore
 
 // The server's side of a ``GroupReplacement``.
 extension RaftHost {
-  /// How long a successor stays without a request of the client that has staged it.
+  /// How long a successor is kept without a request from the client that staged it.
   static var successorIdleMax: Duration { .seconds(600) }
   /// How long one request of a replacement waits.
   private static var replacementStepLimit: Duration { .seconds(5) }
 
-  /// Replaces the state of a group with a backup, at any server, while requests for the group go on.
+  /// Replaces the state of a group with a backup, at any server, while requests for the group go
+  /// on.
   ///
-  /// The group keeps its name and its servers. It serves its old state until a majority of its replicas has
-  /// stored the restored one. Then ``group(_:within:)`` waits for a second or so, and returns replicas with
-  /// the restored state, whose hooks run as for a new group. The old replicas stop and are deleted, with
-  /// all writes that the backup lacks. When the method returns, they commit no more writes and serve no
-  /// linearizable reads.
+  /// The group keeps its name and its servers. It serves its old state until a majority of its
+  /// replicas has stored the restored one. Then ``group(_:within:)`` waits for a second or so, and
+  /// returns replicas with the restored state, whose hooks run as for a new group. The old replicas
+  /// stop and are deleted, with all writes that the backup lacks. When the method returns, they
+  /// commit no more writes and serve no linearizable reads.
   ///
-  /// Each call goes back to the backup again. Of two calls at once, the earlier fails unless it has already
-  /// switched to its state.
+  /// Each call goes back to the backup again. Of two calls at once, the earlier fails unless it has
+  /// already switched to its state.
   ///
   /// - Parameters:
   ///   - name: A group that exists; it need not have a majority, but most of its servers must run.
-  ///   - path: A backup file, or the backup of a host that has a group with this name. Only this server
-  ///     needs it.
+  ///   - path: A backup file, or the backup of a host that has a group with this name. Only this
+  ///     server needs it.
   ///   - limit: How long the filling and the switch are each retried while they make no progress.
-  /// - Throws: `ClusterError`, of the kind `notFound` if there is no such group, `unsupported` while a
-  ///   server runs an older release, `unavailable` if one lacks room for the backup, and `invalid` if the
-  ///   state machine cannot use it;
-  ///   `StorageError` if the backup cannot be read; `CancellationError`. The group is then unchanged, except
-  ///   after the kind `outcomeUnknown`, when it has one of the two states.
+  /// - Throws: `ClusterError`, of the kind `notFound` if there is no such group, `unsupported`
+  ///   while a server runs an older release, `unavailable` if one lacks room for the backup, and
+  ///   `invalid` if the state machine cannot use it; `StorageError` if the backup cannot be read;
+  ///   `CancellationError`. The group is then unchanged, except after the kind `outcomeUnknown`,
+  ///   when it has one of the two states.
   public func replaceGroup(
     _ name: String, restoring path: String, retryingFor limit: Duration = .seconds(30)
   ) async throws {
@@ -41,6 +42,7 @@ extension RaftHost {
     try await self.clock.attending { try await replacement.run(restoring: path) }
   }
 
+  /// Handles a request of a `GroupReplacement`, and returns any error as a response.
   func respond(toReplacement call: GroupReplacement.Call) async -> GroupReplacement.Response {
     let deadline: Deadline = self.clock.deadline(in: Self.replacementStepLimit)
     do throws(ClusterError) {
@@ -60,12 +62,13 @@ extension RaftHost {
     }
   }
 
-  /// Why a group that has been given its name does not serve yet.
+  /// Explains why a successor that has taken over its name does not serve yet.
   static func obstacle(_ predecessor: GroupRegistry.Group) -> String {
     "the servers \(predecessor.leaving.map(\.server).sorted()) have yet to delete its old state: "
       + "start or remove those that are down"
   }
 
+  /// Returns the client's own successor if it can still be filled, or else stages a new one.
   private func stage(_ name: String, own: UInt64?, byteCount: UInt64, until deadline: Deadline)
     async throws(ClusterError) -> GroupRegistry.Group
   {
@@ -99,9 +102,11 @@ extension RaftHost {
     return successor
   }
 
-  /// Throws if a successor would fill the disk of a server that responds, and so stop the writes of other groups.
+  /// Throws if a successor would fill the disk of a server, which would stop the writes of other
+  /// groups.
   ///
-  /// A database is built from a stored snapshot, and so takes twice its size. The first server also has the file.
+  /// A database is built from a stored snapshot, so it needs twice its size. The first server also
+  /// stores the uploaded file. Servers whose free space is unknown are not checked.
   private func checkRoom(for byteCount: UInt64, on servers: [NodeID], hasSuccessor: Bool)
     throws(ClusterError)
   {
@@ -122,7 +127,7 @@ extension RaftHost {
     throw ClusterError(.unavailable, "\(shortages.joined(separator: "; ")): \(remedy)")
   }
 
-  /// Throws if servers that do not respond would keep the replacement from ending.
+  /// Throws if servers that do not respond would keep the replacement from completing.
   private func checkServers(
     of group: GroupRegistry.Group, named name: String, in registry: GroupRegistry
   ) async throws(ClusterError) {
@@ -134,11 +139,12 @@ extension RaftHost {
         .unavailable,
         "the servers \(absent) do not respond: start them, or drain those that are gone")
     }
-    // The removal of a moving group waits for all its servers, and must not halt one that works.
+    // Removing a group that is moving waits for all of its servers. With one of them down, the swap
+    // would halt a group that still works.
     let voters: [NodeID] = all.filter { !group.arriving.contains($0) }
     let redundancy = Redundancy(of: voters) { present.contains($0) && !group.lost.contains($0) }
     guard registry.unsettled[name] != nil, !absent.isEmpty, redundancy.works() else { return }
-    // Servers that respond may have replicas that cannot work, and the move then never ends.
+    // Allow the replacement if no replica has a majority anyway, since the move would never end.
     let reports: Reports = await self.reports(
       of: (group.assignments + group.leaving).filter { present.contains($0.server) },
       in: group.number)
@@ -149,6 +155,7 @@ extension RaftHost {
     }
   }
 
+  /// Gives the name to the successor, and waits until the old state can no longer be served.
   private func swap(_ name: String, to number: UInt64, until deadline: Deadline)
     async throws(ClusterError) -> GroupReplacement.Response
   {
@@ -169,7 +176,8 @@ extension RaftHost {
     return .done
   }
 
-  /// Why a replaced group may still be served, by a majority or by this server; `nil` if it cannot.
+  /// Returns why the old state may still be served, by a majority or by this server, or `nil` if it
+  /// cannot.
   private func reasonToWait(for name: String, _ number: UInt64) async throws(ClusterError)
     -> String?
   {
@@ -180,9 +188,10 @@ extension RaftHost {
     return isFormerRunning ? "its old replica is still running on server \(self.member.id)" : nil
   }
 
-  /// Discards the successors that this server fills if their clients are gone, until the task is cancelled.
+  /// Discards successors whose clients have gone away, until the task is cancelled.
   ///
-  /// While the server that fills a successor is down, the next one of its servers does that.
+  /// The server that fills a successor is responsible for it. While that server is down, the next
+  /// of the successor's servers takes over.
   func discardAbandonedSuccessors() async {
     let id: NodeID = self.member.id
     while !Task.isCancelled {

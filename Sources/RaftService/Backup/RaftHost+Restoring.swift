@@ -5,7 +5,8 @@ import RaftFileStore
 import RaftFiles
 
 // A group is restored in two steps. First its name is reserved by a group without founders, which
-// has no leader and takes no writes. Then its first replica, and no other, bootstraps it from a file.
+// has no leader and takes no writes. Then its first replica, and no other, bootstraps it from a
+// file.
 extension RaftHost {
   /// Restores all groups of a host's backup, at any server, and spreads them over the servers.
   ///
@@ -22,8 +23,8 @@ extension RaftHost {
   ///   - limit: How long a group is retried after its first failure.
   /// - Returns: The groups that were left as they are, since they were restored from this backup
   ///   earlier.
-  /// - Throws: ``HostBackupError`` with the groups that are not restored, among them those that were
-  ///   created empty or from another backup, and those that an incomplete backup lacks;
+  /// - Throws: ``HostBackupError`` with the groups that are not restored, among them those that
+  ///   were created empty or from another backup, and those that an incomplete backup lacks;
   ///   `StorageError` if the manifest cannot be used; `CancellationError`.
   @discardableResult
   public func restore(from path: String, retryingFor limit: Duration = .seconds(30)) async throws
@@ -36,8 +37,8 @@ extension RaftHost {
 
   /// Creates a group with the state of a backup; this server gets one of its replicas.
   ///
-  /// The path is a backup file, or the backup of a host that has a group with this name. For another
-  /// name, pass ``HostBackupInfo/file(of:in:)``.
+  /// The path is a backup file, or the backup of a host that has a group with this name. For
+  /// another name, pass ``HostBackupInfo/file(of:in:)``.
   ///
   /// If the backup cannot be used, the group is removed again. After a crash or `outcomeUnknown` it
   /// may exist, with the whole backup or without a leader: continue with
@@ -89,6 +90,8 @@ extension RaftHost {
 
   // MARK: At the start
 
+  /// Bootstraps the registry with a state in which all groups of a backup are reserved, but still
+  /// empty.
   func bootstrap(with members: [Member], reserving backup: HostBackupInfo) async throws {
     guard backup.machineVersion <= Self.machineVersionMax(self.options) else {
       throw ClusterError(
@@ -134,7 +137,8 @@ extension RaftHost {
       await self.registry.node.watch(\.leader).contains(where: { $0 != nil })
     else { return }
     do {
-      let (backup, client) = (try await HostBackupInfo.read(path), self.backupClient())
+      let backup = try await HostBackupInfo.read(path)
+      let client = self.backupClient()
       while true {
         do {
           try await client.fillReserved(of: backup, in: path, at: self.member.id)
@@ -157,17 +161,21 @@ extension RaftHost {
     FilePath.joining(log.directory, "restore")
   }
 
+  /// Returns whether a replica is empty, is being restored, or has data.
   func restoreState(of server: RaftServer<Machine>, _ log: GroupLog) async throws
     -> HostBackupCall.Response
   {
     if let fill = self.fills.withLock({ $0[log.group] }), fill.current == nil { return .filling }
     guard try await server.node.withState(\.lastLogID) != nil else { return .empty }
-    // A crash may have left them.
+    // Remove uploads that a crash may have left.
     try? await Backup.withFiles { try $0.removeAll(Self.uploads(of: log)) }
     return .filled
   }
 
-  /// Uploads of one file can overlap, since they write equal bytes.
+  /// Stores a piece of an uploaded backup if the replica is empty, and returns the replica's state.
+  ///
+  /// The file is named by its checksum, so concurrent uploads of one backup write equal bytes and
+  /// do not conflict.
   func store(
     _ piece: [UInt8], at offset: Int, of checksum: UInt64, for server: RaftServer<Machine>,
     _ log: GroupLog
@@ -183,7 +191,8 @@ extension RaftHost {
     }
   }
 
-  /// Begins to restore an uploaded file, or waits briefly for the end of that.
+  /// Starts to restore an uploaded file unless that is under way, and waits briefly for the
+  /// outcome.
   func fill(_ server: RaftServer<Machine>, _ log: GroupLog, with checksum: UInt64) async throws
     -> HostBackupCall.Response
   {
@@ -204,7 +213,8 @@ extension RaftHost {
     }
     self.fills.withLock { if $0[log.group] === outcome { $0[log.group] = nil } }
     if let failure {
-      // An ordinary restore keeps its group, so its client can give up on many groups soon, and repeat later.
+      // Keep waiting only for a successor, which a failure would discard. An ordinary restore keeps
+      // its group, so its client can give up early and repeat later.
       let isSuccessor: Bool? = try? await self.registry.node.read { [number = log.group] registry in
         registry.allCounterparts.values.contains { $0.number == number }
       }
@@ -213,7 +223,7 @@ extension RaftHost {
       else {
         throw failure
       }
-      // The client asks again at once.
+      // Pause here, since the client polls again at once.
       await self.clock.sleep(for: .milliseconds(100))
       return .filling
     }
@@ -222,7 +232,8 @@ extension RaftHost {
     return .filled
   }
 
-  /// Whether the replica has restored a backup, and only waits until a majority has received that state.
+  /// Whether the replica has restored a backup, and only waits until a majority has received that
+  /// state.
   ///
   /// That takes as long as the transfer of a snapshot, and so may outlast any read.
   private func isSendingFirstState(_ server: RaftServer<Machine>) -> Bool {
@@ -235,7 +246,8 @@ extension RaftHost {
     return Redundancy(ofEach: membership.configurations) { present.contains($0) }.works()
   }
 
-  /// Throws if the replica belongs to a group that began with another state than that of this backup.
+  /// Throws if the replica belongs to a group that began with another state than that of this
+  /// backup.
   private static func requireOrigin(_ checksum: UInt64, of server: RaftServer<Machine>) async throws
   {
     guard try await server.node.withState(\.cluster)?.high ?? checksum != checksum else { return }
@@ -244,6 +256,8 @@ extension RaftHost {
       "it was restored from another backup, or by release 0.4.0: \(HostBackupClient.replaceAdvice)")
   }
 
+  /// Bootstraps an empty replica from the uploaded file, and waits until the group serves
+  /// linearizable reads.
   private func bootstrap(_ server: RaftServer<Machine>, _ log: GroupLog, from checksum: UInt64)
     async throws
   {
@@ -267,7 +281,8 @@ extension RaftHost {
     try await server.read(named: nil, .linearizable, within: .seconds(10)) { _ in }
   }
 
-  /// Makes the error of a backup that this build cannot use final, so that the file is not sent again.
+  /// Turns the error for a backup that this build cannot use into `invalid`, so that the client
+  /// does not retry.
   private static func rejection(of error: any Error) -> any Error {
     var cause: StorageError? = error as? StorageError
     if case .stopped(.storage(let stored))? = error as? BootstrapError { cause = stored }

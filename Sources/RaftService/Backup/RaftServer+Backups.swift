@@ -5,9 +5,9 @@ import RaftConcurrency
 extension RaftServer {
   /// Writes the replicated state to one checksummed file, at any replica, while writes continue.
   ///
-  /// The file has the machine's state, including client sessions, and the locks and idempotency keys.
-  /// It replaces an existing one only when it is complete, durable and verified. To start a new cluster
-  /// from it, set ``ServerOptions/restore``.
+  /// The file has the machine's state, including client sessions, and the locks and idempotency
+  /// keys. It replaces an existing one only when it is complete, durable and verified. To start a
+  /// new cluster from it, set ``ServerOptions/restore``.
   ///
   /// - Parameters:
   ///   - path: The file, in an existing directory.
@@ -16,9 +16,9 @@ extension RaftServer {
   ///     It may then lack acknowledged writes, even some in this server's log: see
   ///     ``BackupInfo/unappliedCount``.
   ///   - progress: Called after each written piece.
-  /// - Throws: `ClusterError` if there is no quorum, the server is a witness or the machine declines
-  ///   the snapshot; `StorageError` if a file cannot be read or written, or its volume does not respond
-  ///   for a minute; `CancellationError`.
+  /// - Throws: `ClusterError` if there is no quorum, the server is a witness or the machine
+  ///   declines the snapshot; `StorageError` if a file cannot be read or written, or its volume
+  ///   does not respond for a minute; `CancellationError`.
   @discardableResult
   public func backUp(
     to path: String, consistency: ReadConsistency = .linearizable,
@@ -27,6 +27,7 @@ extension RaftServer {
     try await self.backUp(to: path, on: .of(path), consistency, progress)
   }
 
+  /// Writes a backup to a file on the given volume.
   func backUp(
     to path: String, on volume: BackupVolume, _ consistency: ReadConsistency = .linearizable,
     _ progress: (@Sendable (BackupProgress) -> Void)? = nil
@@ -45,13 +46,14 @@ extension RaftServer {
     return info
   }
 
+  /// Returns the index after the last entry in the local log.
   private func logEnd() async -> LogIndex {
     await self.node.settledMetrics.lastLogID.nextIndex
   }
 
   /// Handles a call of `Backup.download`; the caller has checked the client's rights.
   ///
-  /// - Throws: Only if the body is no request; other errors are in the response.
+  /// - Throws: Only if the body is not a request; other errors are in the response.
   package func respondToBackup(_ body: [UInt8]) async throws -> [UInt8] {
     let request: Backup.Request = try body.decoded()
     do throws(ClusterError) {
@@ -81,6 +83,9 @@ extension RaftServer {
     }
   }
 
+  /// Takes a snapshot with the given consistency, and returns it as a stream of backup bytes.
+  ///
+  /// - Parameter limit: The time for the snapshot. By default it grows with the size of the state.
   func backupSource(_ consistency: ReadConsistency, within limit: Duration? = nil)
     async throws(ClusterError) -> BackupSource
   {

@@ -3,9 +3,11 @@ import RaftCluster
 import RaftTCPTransport
 
 extension RaftServer {
-  /// The state of the backup in ``ServerOptions/restore``, if this server is empty.
+  /// Returns the initial state from the backup in ``ServerOptions/restore``, or `nil` unless this
+  /// server is empty.
   ///
-  /// A backup that cannot be used is no error while the peers have a cluster, which the server joins.
+  /// An unusable backup is not an error if the peers already have a cluster, which the server then
+  /// joins.
   func seedAtStart() async throws(StorageError) -> ClusterSeed? {
     guard let path = self.options.restore else { return nil }
     do {
@@ -18,7 +20,8 @@ extension RaftServer {
     }
   }
 
-  /// Asks for a few seconds, since the peers may be starting too.
+  /// Returns whether a peer has a cluster, asking for a few seconds since the peers may be starting
+  /// too.
   private func peersHaveCluster() async -> Bool {
     let peers = ((try? self.options.peerAddresses()) ?? []).filter { $0 != self.member.address }
     let deadline = self.node.clock.deadline(in: .seconds(3))
@@ -29,6 +32,7 @@ extension RaftServer {
     return false
   }
 
+  /// Returns whether this replica is empty, so that a backup may be restored into it.
   private func takesBackup(_ path: String) async -> Bool {
     guard let metrics = try? await self.node.withState({ $0 }) else { return false }
     guard metrics.lastLogID == nil, metrics.cluster == nil || metrics.vote.term == 0 else {
@@ -41,7 +45,8 @@ extension RaftServer {
     return true
   }
 
-  /// A registry that has the groups of a host's backup, if this one is empty.
+  /// Returns an initial registry that reserves the groups of a host's backup, or `nil` unless this
+  /// one is empty.
   private func readHostSeed(from path: String) async throws(StorageError) -> ClusterSeed? {
     guard await self.takesBackup(path) else { return nil }
     let backup: HostBackupInfo
@@ -56,10 +61,11 @@ extension RaftServer {
     }
   }
 
-  /// The state of a backup, if this replica is empty.
+  /// Verifies a backup and returns its state for a bootstrap, or `nil` unless this replica is
+  /// empty.
   func readSeed(from path: String) async throws(StorageError) -> ClusterSeed? {
     guard await self.takesBackup(path) else { return nil }
-    // The kind `corrupted` would make a rebuilder replace the server's own data.
+    // Avoid the kind `corrupted`, which would start a rebuild of the server's own data.
     @Sendable func kind(of error: StorageError) -> StorageError.Kind {
       error.kind == .corrupted ? .foreign : error.kind
     }
@@ -67,7 +73,8 @@ extension RaftServer {
     do { backup = try await BackupFile(verifying: path) } catch {
       throw StorageError(kind(of: error), error.message)
     }
-    let (info, machine) = (backup.info, BackupHeader.name(of: Machine.self))
+    let info = backup.info
+    let machine = BackupHeader.name(of: Machine.self)
     let origin = info.machine == machine ? "" : " of \(info.machine) into \(machine)"
     @Sendable func failure(_ error: StorageError) -> StorageError {
       StorageError(kind(of: error), "cannot restore the backup \(path)\(origin): \(error)")
@@ -79,7 +86,7 @@ extension RaftServer {
           "it needs version \(info.machineVersion) of the state machine, and this server supports "
             + "only version \(self.node.machineVersionMax)"))
     }
-    // Types get renamed, so only decoding decides.
+    // A type may have been renamed, so a different name is only a warning. Decoding decides.
     if info.machine != machine {
       self.logger.log(
         .warning, "backup is of another type", ["backup": info.machine, "server": machine])
@@ -87,8 +94,8 @@ extension RaftServer {
     return ClusterSeed(checksum: info.checksum ^ info.lastLogID.index.rawValue) {
       [node, logger, role] members in
       var backup = backup
-      // The new cluster takes over the first half of this ID. Clients know a host by its registry, so
-      // that of a group can say which backup it came from.
+      // The new cluster inherits the first half of this ID. Clients identify hosts by the
+      // registry's ID, so a group's ID is free to record which backup it came from.
       if case .group = role, var terms = backup.meta.membership.membership?.terms {
         terms.cluster = ClusterID(high: info.checksum, low: 0)
         backup.meta.membership = LoggedMembership(

@@ -1,14 +1,16 @@
 import Raft
 import RaftFiles
 
-/// The name of a scheduled backup.
+/// The parsed name of a scheduled backup, `NUMBER-TIME-nodeID.backup`.
 struct ScheduledBackup: Hashable, Comparable, Sendable {
-  /// Orders the backups of one directory, or the uploaded ones of a cluster, whatever the clocks have said.
+  /// A sequence number that orders backups independently of clocks.
+  ///
+  /// It counts within one directory or, with an upload, within the whole cluster.
   let number: Int
   /// When it began, in seconds since 1970.
   let time: Int
   let node: NodeID
-  /// Whether it has all groups of a host.
+  /// Whether no group is missing; only the backup of a host can be incomplete.
   var isComplete = true
 
   static func < (left: Self, right: Self) -> Bool {
@@ -19,6 +21,7 @@ struct ScheduledBackup: Hashable, Comparable, Sendable {
     Self(number: self.number, time: self.time, node: self.node, isComplete: false)
   }
 
+  /// Formats a backup number with at least six digits.
   static func padded(_ number: Int) -> String {
     String(repeating: "0", count: max(0, 6 - "\(number)".count)) + "\(number)"
   }
@@ -46,7 +49,10 @@ struct ScheduledBackup: Hashable, Comparable, Sendable {
     }
   }
 
-  /// A host's backup is renamed first, so that a half-deleted one never has or gets a valid name.
+  /// Deletes this backup, or its draft, which has the given name.
+  ///
+  /// A host's backup is a directory. It is renamed to a draft first, so that a half-deleted backup
+  /// never has a valid name.
   func remove(named name: String, in directory: String, _ files: any FileSystem) throws {
     let path = FilePath.joining(directory, name)
     guard try files.status(of: path)?.kind == .directory else { return try files.remove(path) }
@@ -58,7 +64,7 @@ struct ScheduledBackup: Hashable, Comparable, Sendable {
 }
 
 extension ScheduledBackup {
-  /// `nil` unless the name is exactly one that a schedule gives.
+  /// Parses a name, or returns `nil` unless it is exactly one that a schedule would produce.
   init?(_ name: String) {
     let parts = name.split { !$0.isNumber }.compactMap { UInt64($0) }
     guard parts.count == 3, parts[0] < 1 << 60, parts[1] < 1 << 60 else { return nil }

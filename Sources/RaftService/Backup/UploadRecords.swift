@@ -4,18 +4,20 @@ import RaftFiles
 
 /// Remembers across restarts which files a server must still upload, and which it has uploaded.
 ///
-/// A file in the directory of backups proves no upload: it may wait for one, or date from before the schedule had
-/// one. So each server keeps empty files in `CLUSTER/uploads/nodeID`, named after those that they describe. Creating
-/// and deleting them needs no room for data.
+/// The presence of a file in the backup directory says nothing about its upload: it may be waiting
+/// for one, or date from before the schedule had one. Each server therefore keeps empty marker
+/// files in `CLUSTER/uploads/nodeID`, named after the files that they describe. Being empty, they
+/// need no data blocks on a full volume.
 ///
-/// The record of a file of ends is written after those of the entries that it describes. So whoever uploads the
-/// pending entries first never uploads an end that promises more than is uploaded.
+/// The record for a file of ends is written after the records for the entries that it describes. An
+/// uploader that handles the pending entries first thus never uploads an end that promises more
+/// than is uploaded.
 final class UploadRecords: Sendable {
-  /// What the records say.
+  /// The contents of the records at one time.
   struct Listing: Sendable {
-    /// The files with entries that wait, oldest first.
+    /// The files of entries that wait for their upload, oldest first.
     var pendingLogs: [ArchiveName] = []
-    /// The newest file of ends, unless it is uploaded; it replaces those that waited before.
+    /// The newest file of ends if it waits for its upload; it supersedes any that waited before.
     var pendingEnd: ArchiveName?
     /// The last uploaded file of ends, and its baseline.
     var uploadedEnds: [ArchiveName] = []
@@ -27,10 +29,12 @@ final class UploadRecords: Sendable {
   private static let done: String = ".done"
 
   private let directory: String
-  /// Keeps a listing from missing both the old and the new record of a change; only the volume's threads take it.
+  /// Keeps a listing from missing both the old and the new record during a change.
+  ///
+  /// It is held during file operations, so only the threads of the volume may take it.
   private let lock = Guarded<Bool>(false)
 
-  /// Creates it for the directory of a cluster's backups.
+  /// Creates the records of one server within `backups`, the directory of its cluster.
   init(in backups: String, of node: NodeID) {
     self.directory = FilePath.joining(backups, "uploads/node\(node.rawValue)")
   }
@@ -90,9 +94,11 @@ final class UploadRecords: Sendable {
     }
   }
 
-  /// Forgets the pending files that were deleted, and first the end that counts on them.
+  /// Drops the records of pending files that were deleted, after dropping the pending end that
+  /// relies on them.
   ///
-  /// The archive then continues from the last uploaded end. No round of the archiver may run meanwhile.
+  /// The archive then continues from the last uploaded end. No round of the archiver may run
+  /// meanwhile.
   func forgetMissingFiles(in logs: String, _ files: any FileSystem) throws {
     try self.lock.withLock { _ in
       let listing: Listing = try self.list(files)
