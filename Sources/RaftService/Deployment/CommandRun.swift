@@ -1,18 +1,19 @@
 import RaftConcurrency
 import RaftPlatform
 
-/// One run of a program that a server starts.
+/// One run of an external program, such as the command that uploads a backup.
 ///
-/// Starting a process, reading its output and waiting for it all block, so each run has a thread of its own.
-/// That thread always reaps the process, also when nobody waits for the run any more.
+/// Starting a process, reading its output and waiting for it all block, so each run has its own
+/// thread. That thread always reaps the process, even if nobody waits for the run any more.
 ///
-/// The process leads a group, which is killed at its end or at a cancellation. The group is signalled only
-/// before the process is reaped, since until then the system gives its ID to no other.
+/// The process leads its own process group, which is killed when the process ends or the run is
+/// cancelled. The group is signalled only before the process is reaped, because afterwards the
+/// system may reuse its ID.
 final class CommandRun: Sendable {
   enum Outcome: Sendable {
     case exited(status: Int32, ErrorTail)
     case killed(signal: Int32, ErrorTail)
-    /// With the system's error number.
+    /// The process could not be started, with the system's error number.
     case notStarted(code: Int32)
     /// Something else has reaped the process, as the system does if SIGCHLD is ignored.
     case statusLost
@@ -27,7 +28,8 @@ final class CommandRun: Sendable {
 
   /// How soon the end of a process is noticed if one of its children keeps the pipe open.
   private static let pollMilliseconds: Int32 = 50
-  /// The size of a pipe, so that one read takes all that an ended process has left in it.
+  /// The capacity of a pipe, so that one read takes everything that an ended process has left in
+  /// it.
   private static let readSize: Int = 64 << 10
 
   private let state: Guarded<State> = Guarded(.starting)
@@ -38,16 +40,17 @@ final class CommandRun: Sendable {
   ///
   /// - Parameters:
   ///   - words: The program and its arguments.
-  ///   - errors: Takes its standard error.
-  ///   - whenGone: Called once, when no process is left. After a cancellation, that can be after the return.
-  /// - Returns: How it has ended.
+  ///   - errors: The buffer that collects its standard error.
+  ///   - whenGone: Called once, when no process is left. After a cancellation, that may be after
+  ///     this function has returned.
+  /// - Returns: How the program ended.
   /// - Throws: `CancellationError`, without waiting for the killed process.
   static func run(
     _ words: [String], errors: ErrorTail, whenGone: @escaping @Sendable () -> Void
   ) async throws -> Outcome {
     let run: CommandRun = CommandRun()
     let done: Promise<Outcome> = Promise()
-    // A virtual clock would otherwise jump to the caller's timeout.
+    // Hold a test's virtual clock, which would otherwise jump to the caller's timeout.
     let time: (any TestTime)? = TestThread.time
     time?.hold()
     defer { time?.release() }
@@ -70,6 +73,7 @@ final class CommandRun: Sendable {
     return outcome
   }
 
+  /// Kills the process group now, or as soon as the process has started.
   private func cancel() {
     self.state.withLock { state in
       switch state {
@@ -82,6 +86,7 @@ final class CommandRun: Sendable {
 
   // MARK: The thread
 
+  /// Starts the process, collects its standard error, and reaps it.
   private func perform(_ words: [String], errors: ErrorTail) -> Outcome {
     var ends: [Int32] = [-1, -1]
     guard raft_open_pipe(&ends) == 0 else { return .notStarted(code: errno) }
@@ -115,7 +120,7 @@ final class CommandRun: Sendable {
     var buffer: [UInt8] = Array(repeating: 0, count: Self.readSize)
     var hasEnded: Bool = false
     while !hasEnded {
-      // The end is checked first, so that the last read follows the last write.
+      // Check for the end before reading, so that the last read comes after the last write.
       hasEnded = raft_await_end(process, false) != 0
       var request: pollfd = pollfd(fd: pipe, events: Int16(POLLIN), revents: 0)
       guard poll(&request, 1, hasEnded ? 0 : Self.pollMilliseconds) > 0 else { continue }

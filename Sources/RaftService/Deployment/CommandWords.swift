@@ -1,14 +1,14 @@
 import RaftCluster
 
-/// Splits a command that is given as one line.
+/// Splits a command line into words, as a shell would.
 ///
-/// No shell runs the command, but people write and try it in one. So blanks, quotes and backslashes mean what
-/// they mean there, and operators and variables are rejected instead of becoming arguments. The line may
-/// hold secrets, so no error repeats a word of it.
+/// No shell runs the command, but people write and test it in one. Blanks, quotes and backslashes
+/// therefore mean what they mean there, and shell operators and variables are rejected instead of
+/// silently becoming arguments. The line may hold secrets, so no error quotes a word of it.
 package struct CommandWords {
   private var rest: Substring.UnicodeScalarView
 
-  /// The program and its arguments.
+  /// Returns the program and its arguments.
   ///
   /// - Throws: `ClusterError` of the kind `invalid`, which names the cause.
   package static func split(_ line: String) throws(ClusterError) -> [String] {
@@ -40,6 +40,7 @@ package struct CommandWords {
     return ClusterError(.invalid, "\(cause); for the character itself, write \\\(scalar)")
   }
 
+  /// Consumes and returns the next word, or returns `nil` at the end of the line.
   private mutating func nextWord() throws(ClusterError) -> String? {
     var word: String?
     while let scalar: Unicode.Scalar = self.rest.popFirst() {
@@ -64,6 +65,7 @@ package struct CommandWords {
     return word
   }
 
+  /// Consumes quoted text through its closing quote, and returns it without escapes.
   private mutating func text(until quote: Unicode.Scalar) throws(ClusterError) -> String {
     var text: String = ""
     while var scalar: Unicode.Scalar = self.rest.popFirst() {

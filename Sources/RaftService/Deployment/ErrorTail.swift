@@ -1,15 +1,17 @@
 import RaftPlatform
 
-/// The end of a program's standard error, in a form that can be logged.
+/// The last kibibyte of a program's standard error, with possible secrets removed so that it can be
+/// logged.
 ///
-/// Programs repeat their arguments in errors, and arguments may hold secrets. Nothing says which do, so every
-/// argument is hidden, and so is every piece of one, except for options and plain words. More bytes are kept
-/// than shown, so that a secret is also found where the shown part begins.
+/// Programs repeat their arguments in error messages, and any argument may hold a secret. Every
+/// argument is therefore hidden, and so is every piece of one, except for option names and plain
+/// lowercase words within a longer argument. More bytes are kept than shown, so that a secret is
+/// still recognized if the shown part begins in its middle.
 struct ErrorTail: Sendable {
   private static let shownCount: Int = 1024
-  /// Shorter texts would be found all over a message.
+  /// The length below which a text is not hidden, since it would match all over a message.
   private static let secretLengthMin: Int = 4
-  /// What separates values in options, addresses and scripts.
+  /// The bytes that separate values in options, addresses and scripts.
   private static let separators: [UInt8] = Array(" \t\n=,:@&?;'\"".utf8)
 
   private let secrets: [[UInt8]]
@@ -22,6 +24,7 @@ struct ErrorTail: Sendable {
     self.keptCount = Self.shownCount + (self.secrets.map(\.count).max() ?? 0)
   }
 
+  /// Returns the texts to hide for one argument: the argument itself and its pieces.
   private static func secrets(in argument: [UInt8]) -> [[UInt8]] {
     let pieces: [ArraySlice<UInt8>] = argument.split(whereSeparator: Self.separators.contains)
     var secrets: [[UInt8]] = pieces.count > 1 || !Self.isOption(argument[...]) ? [argument] : []
@@ -55,7 +58,7 @@ struct ErrorTail: Sendable {
     self.bytes.removeFirst(max(0, self.bytes.count - self.keptCount))
   }
 
-  /// One printable line, with `***` for what is hidden.
+  /// The output as one printable line, with `***` for each hidden part.
   var text: String {
     var isHidden: [Bool] = Array(repeating: false, count: self.bytes.count)
     for secret in self.secrets {

@@ -6,7 +6,7 @@ struct HostVariables {
   private let memoryBytesMax: Int?
   private let logBytesMax: Int?
   private let openDatabasesMax: Int?
-  /// The full names of those that are set.
+  /// The full names of the host variables that are set.
   let names: [String]
 
   init(_ reader: inout VariableReader) throws(ClusterError) {
@@ -18,7 +18,8 @@ struct HostVariables {
     self.names = Set(unread).subtracting(reader.unreadNames).sorted()
   }
 
-  /// Assigns only what has a variable, since a host adapts the others to its peers and its machine.
+  /// Sets only the options whose variables are set, since a host derives the others from its peers
+  /// and its state machine.
   func apply(to options: inout RaftHostOptions) {
     if let replicaCount { options.replicaCount = replicaCount }
     if let memoryBytesMax { options.memoryBytesMax = memoryBytesMax }

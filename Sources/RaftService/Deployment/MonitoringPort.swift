@@ -4,16 +4,18 @@ import RaftConcurrency
 import RaftHTTP
 
 extension RaftServer {
-  /// Opens a port with `/livez`, `/readyz` and `/metrics`, which stays open until the server has stopped.
+  /// Opens a port with `/livez`, `/readyz` and `/metrics`, which stays open until the server has
+  /// stopped.
   ///
-  /// Call it before ``run()``. The port has its own thread, so the probes respond while the application is
-  /// busy. If a slow call in memory keeps the node from responding, `/readyz` fails with its name, and `/metrics`
-  /// has only the figures of calls. The port speaks plain HTTP and asks for no credentials.
+  /// Call it before ``run()``. The port has its own thread, so the probes respond while the
+  /// application is busy. If a slow call in memory keeps the node from responding, `/readyz` fails
+  /// with its name, and `/metrics` has only the figures of calls. The port speaks plain HTTP and
+  /// asks for no credentials.
   ///
   /// - Parameter address: The `host:port` to listen at; port 0 lets the system choose.
   /// - Returns: The address of the port.
-  /// - Throws: `SocketAddressError` or `SocketError` if the port cannot be opened; `ClusterError` for
-  ///   the replica of a group.
+  /// - Throws: `SocketAddressError` or `SocketError` if the port cannot be opened; `ClusterError`
+  ///   for the replica of a group.
   @discardableResult
   public func serveProbesAndMetrics(at address: String) async throws -> String {
     guard case .standalone = self.role else {
@@ -27,7 +29,8 @@ extension RaftServer {
 }
 
 extension RaftHost {
-  /// Opens a port with the probes and metrics of the host; see ``RaftServer/serveProbesAndMetrics(at:)``.
+  /// Opens a port with the probes and metrics of the host; see
+  /// ``RaftServer/serveProbesAndMetrics(at:)``.
   @discardableResult
   public func serveProbesAndMetrics(at address: String) async throws -> String {
     try await MonitoringPort(
@@ -37,22 +40,29 @@ extension RaftHost {
   }
 }
 
-/// The routes for service managers, load balancers and Prometheus.
+/// An HTTP port with the routes for service managers, load balancers and Prometheus.
+///
+/// It runs on its own event loop, so that it responds even while the server's thread is blocked.
 private struct MonitoringPort: Sendable {
   let liveness: @Sendable () -> ProbeResult
   let readiness: @Sendable () async -> ProbeResult
   let metrics: @Sendable () async -> String
   let calls: CallMonitor
 
-  /// How long a response may take before a slow call counts as its obstacle; less than a probe's usual timeout.
+  /// How long to wait for the node before checking whether a slow call blocks it.
+  ///
+  /// It is less than the usual timeout of a probe.
   private static let waitMax: Duration = .milliseconds(800)
 
+  /// Starts to listen until `stopped` is fulfilled, and returns the bound address.
   func open(at text: String, until stopped: Promise<Void>) async throws -> String {
     let address = try SocketAddress(parsing: text)
     let loop = try EventLoop.start(named: "raft-probes")
-    // Strangers must not use up the descriptors of the server.
+    // Limit the connections, so that unauthenticated callers cannot use up the server's file
+    // descriptors.
     var settings = HTTPServer.Configuration(connections: 64, handlerTimeout: .seconds(10))
-    (settings.handlerExecutor, settings.screen) = (loop, { _ in .limit(bodyBytes: 0) })
+    settings.handlerExecutor = loop
+    settings.screen = { _ in .limit(bodyBytes: 0) }
     settings.browserGuard = HTTPServer.BrowserGuard(names: [address.host])
     let port: HTTPServer
     do {
@@ -93,12 +103,13 @@ private struct MonitoringPort: Sendable {
     return .text("\(result)\n", HTTPStatus(result.httpStatus))
   }
 
-  /// Returns what needs the node's core, or else a substitute while a slow call may occupy the thread of that core.
+  /// Returns the result of `work`, which needs the node's core, or a substitute if a slow call may
+  /// be blocking that core.
   private func value<Value: Sendable>(
     of work: @escaping @Sendable () async -> Value, on loop: EventLoop,
     ifBlocked substitute: (CallMonitor.SlowCall) -> Value
   ) async -> Value {
-    // A request to the core cannot be cancelled, so it gets a task that can be left behind.
+    // A request to the core cannot be cancelled, so it runs in a task that can be abandoned.
     let result = Promise<Value>()
     let task = Task(executorPreference: loop) { result.fulfill(await work()) }
     defer { task.cancel() }

@@ -16,7 +16,7 @@ import RaftTLS
 ///   peers: environment.peers, configure: environment.configure)
 /// ```
 ///
-/// The same arguments fit a ``RaftHost``. `docs/operating/deploying.md` lists the variables.
+/// A ``RaftHost`` takes these arguments too. `docs/operating/deploying.md` lists the variables.
 public struct ServerEnvironment: Sendable {
   /// The `host:port` to listen at for other servers, from `RAFT_ADDRESS`.
   public let address: String
@@ -26,15 +26,17 @@ public struct ServerEnvironment: Sendable {
   public let peers: [String]
   /// The node ID, if `RAFT_ID` gives one.
   public let id: NodeID?
-  /// The `host:port` for ``RaftServer/serveProbesAndMetrics(at:)``, if `RAFT_PROBE_ADDRESS` gives one.
+  /// The `host:port` for ``RaftServer/serveProbesAndMetrics(at:)``, if `RAFT_PROBE_ADDRESS` gives
+  /// one.
   public let probeAddress: String?
   private let change: @Sendable (inout ServerOptions) -> Void
   private let host: HostVariables
 
   /// Reads the variables, and the certificates that they name.
   ///
-  /// An empty variable is an error, so that a mistake in a template starts no server without its
-  /// certificates. An unknown one with the prefix causes a warning in the server's log.
+  /// An empty variable is an error, so that a mistake in a template cannot start a server without
+  /// its certificates. An unknown variable with the prefix causes a warning in the server's log
+  /// output.
   ///
   /// Quotes around a value are part of it, and cause a warning. A directory in quotes is an error,
   /// unless it exists under that name and so may hold the server's data.
@@ -54,7 +56,8 @@ public struct ServerEnvironment: Sendable {
     let name = try reader.value("CLUSTER_NAME", VariableReader.text)
     let zone = try reader.value("ZONE", VariableReader.text)
     let restore = try reader.value("RESTORE", VariableReader.text)
-    let (backups, security) = try (Self.backups(&reader), Self.security(&reader))
+    let backups = try Self.backups(&reader)
+    let security = try Self.security(&reader)
     let operators = try reader.value("ALLOW_OPERATORS", VariableReader.flag)
     let clients = try reader.value("ALLOW_CLIENTS", VariableReader.flag)
     let delay = try reader.value("SHUTDOWN_DELAY", VariableReader.duration)
@@ -82,7 +85,8 @@ public struct ServerEnvironment: Sendable {
     }
   }
 
-  /// Sets the options of a server that have a variable, and leaves the others.
+  /// Applies the variables that are set to the options of a server, and leaves the other options
+  /// unchanged.
   ///
   /// A variable that only a host has causes a warning.
   public func configure(_ options: inout ServerOptions) {
@@ -92,7 +96,7 @@ public struct ServerEnvironment: Sendable {
     }
   }
 
-  /// Sets the options of a host that have a variable, including its `server` options, and leaves the others.
+  /// Applies the variables that are set to the options of a host, including its `server` options.
   @_disfavoredOverload  // So that `environment.configure` alone is the function for a server.
   public func configure(_ options: inout RaftHostOptions) {
     self.change(&options.server)

@@ -3,13 +3,18 @@ import RaftCluster
 import RaftPlatform
 import RaftSockets
 
-/// Reads the variables with a prefix, and remembers which were asked for.
+/// Parses the environment variables that have a prefix, and tracks which of them were read.
+///
+/// Whatever is left unread at the end is probably misspelled, and can be reported.
 struct VariableReader {
-  /// What a value must be, in words, and how it is read.
+  /// A description of the valid values for error messages, and a parser that returns `nil` for any
+  /// other.
   typealias Syntax<Value> = (name: String, read: @Sendable (String) -> Value?)
 
   static let text: Syntax<String> = ("text", { $0 })
-  /// With quotes, an absolute path would be created below the working directory, and not on its volume.
+  /// A path, which may be in quotes only if it exists under that name.
+  ///
+  /// A quoted absolute path would be created below the working directory instead of on its volume.
   static let directory: Syntax<String> = (
     "a path without quotes around it", { Self.isQuoted($0) && access($0, F_OK) != 0 ? nil : $0 }
   )
@@ -46,12 +51,15 @@ struct VariableReader {
     self.unread = (variables ?? Self.processVariables).filter { $0.key.hasPrefix(prefix) }
   }
 
-  /// Whether a value has the quotes that a shell would have removed, and that `docker run --env-file` keeps.
+  /// Returns whether a value is in quotes, which a shell would remove but `docker run --env-file`
+  /// keeps.
   private static func isQuoted(_ text: String) -> Bool {
     text.count > 1 && text.first == text.last && (text.first == "\"" || text.first == "'")
   }
 
-  /// Reads a number with an optional unit: `k`, `M`, `G` and `T` are powers of 1000, and with an `i` of 1024.
+  /// Parses a size with an optional unit.
+  ///
+  /// `k`, `M`, `G` and `T` are powers of 1000, and `Ki`, `Mi`, `Gi` and `Ti` are powers of 1024.
   private static func byteCount(spelled text: String) -> Int? {
     let number: Substring = text.prefix { "0123456789.".contains($0) }
     var unit: Substring = text.dropFirst(number.count).lowercased().drop(while: \.isWhitespace)
@@ -67,7 +75,8 @@ struct VariableReader {
   }
 
   private static var processVariables: [String: String] {
-    var (variables, index): ([String: String], Int) = ([:], 0)
+    var variables: [String: String] = [:]
+    var index: Int = 0
     while let entry = environ[index] {
       let parts = String(cString: entry).split(
         separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
@@ -77,10 +86,10 @@ struct VariableReader {
     return variables
   }
 
-  /// The names that nobody has asked for yet.
+  /// The names of the variables that have not been read yet.
   var unreadNames: [String] { Array(self.unread.keys) }
 
-  /// The names that nobody has asked for, except those that Kubernetes sets for a service.
+  /// The names of the unread variables, except those that Kubernetes sets for a service.
   var unknownNames: [String] {
     self.unread.keys.filter {
       !self.prefix.isEmpty && !$0.hasSuffix("_SERVICE_HOST")
@@ -92,6 +101,7 @@ struct VariableReader {
     ClusterError(.invalid, "\(self.prefix)\(name) \(problem)")
   }
 
+  /// Reads and parses a variable, or returns `nil` if it is not set.
   mutating func value<Value>(_ name: String, _ syntax: Syntax<Value>) throws(ClusterError) -> Value?
   {
     guard
@@ -107,7 +117,7 @@ struct VariableReader {
     return value
   }
 
-  /// Reads a command, which no error repeats, since it may hold secrets.
+  /// Reads an upload command, without quoting it in any error, since it may hold secrets.
   mutating func upload(_ name: String) throws(ClusterError) -> BackupUpload? {
     guard let line: String = try self.value(name, Self.text) else { return nil }
     // The quotes of a command only group its words.

@@ -9,7 +9,8 @@ private final class GroupCalls: GroupResponder {
   private let heartbeats: HostHeartbeats
 
   init(_ table: ServiceTable, _ heartbeats: HostHeartbeats) {
-    (self.table, self.heartbeats) = (table, heartbeats)
+    self.table = table
+    self.heartbeats = heartbeats
   }
 
   func respond(to request: ServiceRequest, in group: UInt64) async throws -> [UInt8]? {
@@ -22,7 +23,8 @@ private final class GroupCalls: GroupResponder {
 }
 
 extension RaftHost: GroupHost {
-  /// Begins to handle the calls for groups, and those of operators.
+  /// Installs the handlers for calls between the replicas of groups and for clients, and links the
+  /// registry to this host.
   func serveCalls() {
     var table = ReplicaService<Machine>.calls { group in
       guard let server = self.replicas[group]?.replica?.server else {
@@ -40,6 +42,7 @@ extension RaftHost: GroupHost {
     self.registry.serveClients(by: ClientFrontend(at: self.registry, for: .groups(self.group)))
   }
 
+  /// Adds the handlers for operator calls that a host implements differently from a single server.
   func registerOperatorCalls(in table: inout ServiceTable) {
     table.handle(Calls.groups.name) { request in
       try await self.clock.inBackground {
@@ -99,7 +102,7 @@ extension RaftHost: GroupHost {
       all: { self.replicas.running.sorted { $0.name < $1.name }.map(\.server) },
       groupNames: { limit throws(ClusterError) in try await self.groupNames(within: limit) },
       supervisor: self.replicas)
-    // The registry seldom writes, and so may not notice what is wrong with the disk.
+    // The registry seldom writes and may not notice a faulty disk, so add what the host knows.
     table.handle(Calls.fitness) { id, _ in
       let problem =
         self.health.beat.isWorking ? nil : "the host is starting, or its disk has stalled"
@@ -108,7 +111,7 @@ extension RaftHost: GroupHost {
     }
   }
 
-  /// The replica that an operator means, whether the application has prepared it or not.
+  /// Returns the replica that an operator has named, even if the application has not prepared it.
   private func operated(_ name: String?, within limit: Duration) async throws(ClusterError)
     -> RaftServer<Machine>
   {
@@ -116,6 +119,8 @@ extension RaftHost: GroupHost {
     return try await self.replica(of: name, within: limit)
   }
 
+  /// Rebalances for an operator, and reports a timeout as an unfinished rebalance instead of an
+  /// error.
   private func rebalance(_ change: OperatorCall.Change) async throws(ClusterError)
     -> OperatorCall.Outcome
   {

@@ -4,10 +4,12 @@ import RaftCollections
 import RaftConcurrency
 import RaftFileStore
 
-// A stored replica that is the only voter of its group needs nobody's vote. On an old copy of the disk,
-// it would lead a group that has been moved or has grown since.
+// Guards against split brain after a start from an old copy of the disk. A stored replica that is
+// its group's only voter needs no votes to become the leader, although the group may have moved or
+// grown since the copy. Such a replica therefore stays out of elections until it is confirmed.
 extension RaftHost {
-  /// Lets these replicas lead when the registry and the other replicas agree; ends when none is left.
+  /// Confirms stored replicas once the registry and the other replicas agree, and returns when none
+  /// is left.
   func confirmReplicas() async {
     var hasLogged = false
     while !Task.isCancelled {
@@ -30,10 +32,13 @@ extension RaftHost {
     }
   }
 
+  /// Lets a replica campaign if it is still assigned here and no other replica shows it to be
+  /// outdated.
   private func confirm(_ replica: GroupReplica<Machine>, in group: GroupRegistry.Group?)
     async
   {
-    let (id, number) = (self.member.id, replica.log.group)
+    let id = self.member.id
+    let number = replica.log.group
     guard let node = replica.server?.node, let own = try? await node.withState({ $0 }) else {
       return
     }
@@ -44,7 +49,8 @@ extension RaftHost {
       else { return }
       let others = all.filter { $0.server != id }
       let reports = others.isEmpty ? [:] : await self.reports(of: others, in: number)
-      // The only voter has every committed entry, and every membership that follows a joint one.
+      // A sole voter must have every committed entry, and every membership that follows a joint
+      // one. If another replica has more, this one is an old copy.
       let isOutdated = reports.values.contains {
         $0.cluster == own.cluster && !own.lastLogID.isAtLeast($0.last)
           && (!own.lastLogID.isAtLeast($0.applied) || !$0.configurations.contains([id]))

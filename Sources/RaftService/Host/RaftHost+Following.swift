@@ -4,22 +4,25 @@ import RaftCollections
 import RaftConcurrency
 import RaftFileStore
 
-// Tells the supervisor of the replicas what the registry says.
+// Passes the changes of the registry to the `ReplicaSupervisor`.
 extension RaftHost {
-  /// The registry's record of a group; `nil` if it has none.
+  /// A group that has changed, with its record in the registry or `nil` if it has none.
   private typealias Change = (number: UInt64, record: RegistryRecord?)
 
-  /// Starts the stored replicas, which work even while the directory has no majority.
+  /// Starts the stored replicas, which work even while the registry has no majority.
   func openReplicas() async {
     let areUnconfirmed =
       self.servers.map(\.id) != [self.member.id] || self.registry.node.metrics.isRolledBack
     await self.replicas.open(except: self.unknownGroups(), areUnconfirmed: areUnconfirmed)
-    self.health.state.withLock { ($0.isOpen, $0.openedAt) = (true, self.clock.now()) }
+    self.health.state.withLock {
+      $0.isOpen = true
+      $0.openedAt = self.clock.now()
+    }
     self.opened.fulfill(())
     self.replicas.wakeWatchers()
   }
 
-  /// Keeps the replicas in line with the directory, until the task is cancelled.
+  /// Keeps the local replicas in line with the registry, until the task is cancelled.
   func followRegistry() async {
     guard await self.register() else { return }
     let id = self.member.id
@@ -33,39 +36,46 @@ extension RaftHost {
         comparison.yield()
       }
       let changes = self.changes(in: registry, after: revision)
-      let (next, version) = (registry.revision, registry.machineVersion ?? 1)
+      let next = registry.revision
+      let version = registry.machineVersion ?? 1
       let isDraining = registry.isDraining(id) || registry.profile(of: id).isExcluded
       let store = registry.store(of: id)
-      // A copy that is held would make the next command copy the whole registry.
+      // Drop this copy now, or the next command would have to copy the whole registry on write.
       _ = consume registry
       await self.follow(changes)
       revision = next
       self.health.state.withLock {
-        ($0.firstRevision, $0.revision) = ($0.firstRevision ?? next, next)
+        $0.firstRevision = $0.firstRevision ?? next
+        $0.revision = next
         $0.machineVersion = version
         $0.firstFollowedAt = $0.firstFollowedAt ?? self.clock.now()
-        ($0.isDraining, $0.isForgotten) = (isDraining, store == nil)
+        $0.isDraining = isDraining
+        $0.isForgotten = store == nil
       }
       self.registryChange.withLock { exchange(&$0, with: Promise()) }.fulfill(())
       self.replicas.wakeWatchers()
     }
   }
 
-  /// Makes sure that the directory knows this store, and is at least as new here as in any earlier
-  /// process.
+  /// Waits until the registry knows this host's store, and the local registry replica is current.
   ///
-  /// An older state could order a replica that was removed since to be created again.
+  /// Following a stale registry could recreate a replica that has been removed since.
+  ///
+  /// - Returns: `false` if the task was cancelled, or if the stored groups belong to another
+  ///   cluster.
   private func register() async -> Bool {
-    let (id, store) = (self.member.id, self.store.incarnation)
+    let id = self.member.id
+    let store = self.store.incarnation
     while !Task.isCancelled {
       if let registry = try? await self.registry.read({ $0 }) {
         guard registry.store(of: id) != store else { return true }
         guard self.store.groups.isEmpty || self.isOldCopy(in: registry) else {
-          // Following this directory would delete all replicas.
+          // Following this registry would delete all local replicas.
           let reason =
             "the cluster does not know the groups of this server: they belong to another one"
           let remedy = "to add it as a new server, move its whole directory aside"
-          // It has joined in this process or an earlier one, and would stay as a voter that is down.
+          // The server has joined the registry's cluster by now, and would remain as a voter that
+          // is down.
           if registry.store(of: id) == nil { try? await self.registry.removeMember(id) }
           self.failure.fulfill(
             StorageError(.foreign, "\(reason), or the server was removed; \(remedy)"))
@@ -81,9 +91,11 @@ extension RaftHost {
     return false
   }
 
-  /// Whether this disk is a copy from before its replacement, and no group needs what it has.
+  /// Returns whether the store is an old copy from before this server's disk was replaced, and
+  /// every group works without it.
   private func isOldCopy(in registry: GroupRegistry) -> Bool {
-    let (id, stored) = (self.member.id, Set(self.store.groups.map(\.group)))
+    let id = self.member.id
+    let stored = Set(self.store.groups.map(\.group))
     guard self.registry.node.identity?.wasMember == true, registry.store(of: id) != nil else {
       return false
     }
@@ -94,6 +106,8 @@ extension RaftHost {
     }
   }
 
+  /// Returns the groups that have changed after a revision, or all groups if that revision is
+  /// unknown or too old.
   private func changes(in registry: GroupRegistry, after revision: UInt64?) -> [Change] {
     var all: [UInt64: Change] = [:]
     func note(_ name: String, _ group: GroupRegistry.Group) {
@@ -117,6 +131,7 @@ extension RaftHost {
     return all.values.sorted { $0.number < $1.number }
   }
 
+  /// Passes version requirements and directives for the changed groups to the supervisor.
   private func follow(_ changes: [Change]) async {
     for (number, record) in changes {
       let group = record?.group
@@ -125,7 +140,7 @@ extension RaftHost {
       guard let version = group?.machineVersion else { continue }
       self.replicas[number]?.replica?.server?.forwarding.requireVersion(version)
     }
-    // A name may pass from a removed group to a new one.
+    // Delete first, since a name may pass from a removed group to a new one.
     await changes.filter { $0.record == nil }.forEach(atOnce: 256) {
       await self.replicas.submit(.delete, for: $0.number)
     }

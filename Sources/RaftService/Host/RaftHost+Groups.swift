@@ -4,7 +4,7 @@ import RaftCollections
 import RaftConcurrency
 import RaftFileStore
 
-// Changes of the directory. Each can be requested at any server, and repeated after an error.
+// Changes of the registry. Each can be requested at any server, and repeated after an error.
 extension RaftHost {
   /// Creates a group, unless it exists; writes to it wait for its first leader.
   ///
@@ -27,7 +27,10 @@ extension RaftHost {
       until: self.clock.deadline(in: limit)) != nil
   }
 
-  /// Returns the number of the group if it is new.
+  /// Creates a group unless it exists, and returns its number if it is new.
+  ///
+  /// - Parameter isRestored: Whether the group waits to be filled from a backup instead of
+  ///   bootstrapping empty.
   func create(
     _ name: String, on servers: [NodeID], count: Int? = nil, isRestored: Bool,
     until deadline: Deadline
@@ -56,19 +59,23 @@ extension RaftHost {
     return if case .created(let number) = response { number } else { nil }
   }
 
-  /// The servers that are down, or lack the version of the machine that new groups have.
+  /// The servers that new replicas should avoid, because they are down or lack the state machine
+  /// version of new groups.
   var avoided: [NodeID] {
     let present = self.nodes.present
     let outdated = self.servers(lacking: self.health.state.withLock { $0.machineVersion })
     return self.servers.map(\.id).filter { !present.contains($0) || outdated.contains($0) }
   }
 
-  /// Removes a group with all its data; when the method returns, after a second or so, the group
-  /// commits no more writes and serves no linearizable reads.
+  /// Removes a group with all its data.
   ///
-  /// Each running server deletes the group's files at once, and its entries from the shared log within
-  /// five minutes. Servers that are down do so when they return. The call waits for a majority of
-  /// the replicas, and during a move for all; drain and remove a server that is gone for good.
+  /// When the method returns, after a second or so, the group commits no more writes and serves no
+  /// linearizable reads.
+  ///
+  /// Each running server deletes the group's files at once, and its entries from the shared log
+  /// within five minutes. Servers that are down do so when they return. The call waits for a
+  /// majority of the replicas, and during a move for all; drain and remove a server that is gone
+  /// for good.
   ///
   /// - Returns: `false` if there was no such group, or its removal had begun before.
   @discardableResult
@@ -78,6 +85,8 @@ extension RaftHost {
     try await self.remove(name, number: nil, within: limit)
   }
 
+  /// Removes a group and waits for the removal; if `number` is given, only the group with that
+  /// number.
   func remove(_ name: String, number: UInt64?, within limit: Duration)
     async throws(ClusterError) -> Bool
   {
@@ -113,7 +122,9 @@ extension RaftHost {
     }
   }
 
-  /// Moves all replicas of a server, running or not, to the least used others; it gets no new ones.
+  /// Moves all replicas of a server to the least used other servers, and assigns it no new ones.
+  ///
+  /// The server need not be running.
   ///
   /// The moves continue after a timeout. A server that only restarts needs no draining.
   ///
@@ -147,8 +158,8 @@ extension RaftHost {
     let (store, isDraining, isNeeded) = try await self.registry.read(within: limit) {
       ($0.store(of: id), $0.isDraining(id), $0.needs(id))
     }
-    // A server that is forgotten is not ready, so a removal that the leader would reject does not
-    // begin.
+    // The registry forgets the server first, which makes it unready. So wait until the remaining
+    // voters have a majority, since the leader would otherwise reject the removal.
     while !isNeeded, case let rest = self.registry.node.voterIDs.filter({ $0 != id }),
       !rest.isEmpty, !Redundancy(of: rest, where: self.nodes.present.contains).works()
     {
@@ -164,14 +175,15 @@ extension RaftHost {
     }
   }
 
-  /// Reads this server's registry for a request that has already taken effect.
+  /// Reads the local registry on behalf of a request that has already taken effect, and marks any
+  /// error accordingly.
   func readAfterChange<Value: Sendable>(_ body: @escaping @Sendable (GroupRegistry) -> Value)
     async throws(ClusterError) -> Value
   {
     do { return try await self.registry.read(.local, body) } catch { throw error.afterChange }
   }
 
-  /// Undoes the forgetting of a server; `false` if that fails.
+  /// Registers a server again after its removal has failed, and returns whether that succeeded.
   private func readmit(_ id: NodeID, _ store: Incarnation?, _ isDraining: Bool) async -> Bool {
     guard let store else { return true }
     let deadline = self.clock.deadline(in: .seconds(5))
@@ -183,7 +195,7 @@ extension RaftHost {
     return (try? await self.writeToRegistry(drain, until: deadline)) != nil
   }
 
-  /// Writes to the directory.
+  /// Writes a command to the registry, and throws if the registry rejects it.
   @discardableResult
   func writeToRegistry(_ command: GroupRegistry.Command, until deadline: Deadline)
     async throws(ClusterError) -> GroupRegistry.Response
@@ -193,7 +205,7 @@ extension RaftHost {
     return response
   }
 
-  /// Writes a command that needs servers, and retries while they are joining.
+  /// Writes a command that assigns replicas to servers, and retries while those are still joining.
   @discardableResult
   private func assign(until deadline: Deadline, _ command: () -> GroupRegistry.Command)
     async throws(ClusterError) -> GroupRegistry.Response
@@ -214,6 +226,7 @@ extension RaftHost {
     }
   }
 
+  /// Polls the local registry until `isDone` holds, and throws `outcomeUnknown` at the deadline.
   func wait(
     until deadline: Deadline, _ reason: String,
     for isDone: @escaping @Sendable (GroupRegistry) -> Bool

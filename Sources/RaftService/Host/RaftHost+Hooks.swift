@@ -1,16 +1,19 @@
 import Raft
 
 extension RaftHost {
-  /// Work for one replica; it gets the name of the group, and the replica.
+  /// A closure that receives the name of a group and this server's replica of it.
   public typealias ReplicaHook = @Sendable (String, RaftServer<Machine>) async throws -> Void
 
   /// Runs a step for each replica, before ``group(_:within:)`` returns it.
   ///
-  /// It runs whenever a replica starts here: when its group is created, restored or moved here, and at
-  /// each start of the server. It also runs after an import or a snapshot has replaced a database, and an
-  /// import of its own then does nothing. So it must be safe to repeat. After an error it is logged and retried,
-  /// at intervals from 0.1 to 30 seconds, or ten times as long as it has taken, and ``canStop(_:within:)`` does
-  /// not count the replica. It must use the replica that it is given, and not ask the host for it.
+  /// The step runs whenever a replica starts here: when its group is created, restored or moved
+  /// here, and at each start of the server. It also runs after an import or a snapshot has replaced
+  /// a database; an import within the step then does nothing. The step must therefore be
+  /// idempotent. It must use the replica that it is given, and not ask the host for it.
+  ///
+  /// An error is logged, and the step is retried with delays from 0.1 to 30 seconds, or of ten
+  /// times the duration of the failed attempt. Meanwhile ``canStop(_:within:)`` does not count the
+  /// replica.
   ///
   /// - Precondition: The host does not run yet.
   public func prepareEachReplica(_ step: @escaping ReplicaHook) {
@@ -19,9 +22,10 @@ extension RaftHost {
 
   /// Runs a job for each replica, for as long as that replica is here.
   ///
-  /// The job begins after the steps of ``prepareEachReplica(_:)``, and is cancelled when the replica
-  /// stops or moves away. After an error it is retried as they are; when it returns, it is done until the
-  /// replica starts again. For one job a group, call ``RaftServer/runOnOneServer(_:lease:_:)`` in it.
+  /// The job begins after the steps of ``prepareEachReplica(_:)``, and is cancelled when the
+  /// replica stops or moves away. After an error it is retried with delays from 0.1 to 30 seconds.
+  /// Once it returns, it is done until the replica starts again. To run it only once per group,
+  /// call ``RaftServer/runOnOneServer(_:lease:_:)`` in it.
   ///
   /// - Precondition: The host does not run yet.
   public func runOnEachReplica(_ job: @escaping ReplicaHook) {

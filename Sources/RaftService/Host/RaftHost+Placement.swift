@@ -5,8 +5,9 @@ import RaftConcurrency
 
 // What a host does for the groups that it leads: it carries out moves, and spreads the leaderships.
 extension RaftHost {
-  /// How many of its groups have a new replica that is catching up, and how many change leaders at once.
+  /// The maximum number of groups led here that have a new replica catching up at the same time.
   private static var movesMax: Int { 64 }
+  /// The maximum number of leadership transfers in one round.
   private static var transfersMax: Int { 256 }
 
   /// Moves the groups that this server leads to their assigned servers, until it is cancelled.
@@ -29,10 +30,12 @@ extension RaftHost {
     }
   }
 
-  /// Begins the next step of each of these groups.
+  /// Starts the next membership change of each of these moving groups.
   ///
-  /// The directory is read after the memberships, and a step is bound to its membership. So a server that
-  /// was slow cannot undo a later move.
+  /// The registry is read after the memberships, and each change is conditional on the membership
+  /// that it was planned for. A slow server therefore cannot undo a later move.
+  ///
+  /// - Parameter busy: The groups with a step in progress.
   private func step(_ numbers: [UInt64], _ busy: Guarded<Set<UInt64>>) async {
     let nodes = numbers.compactMap { self.replicas[$0]?.node }
     let states = Dictionary(
@@ -68,7 +71,7 @@ extension RaftHost {
         change = .addLearners(members)
       }
       busy.withLock { _ = $0.insert(group.number) }
-      // A change can wait for a majority as long as the node runs.
+      // Use a separate task, since a change may wait indefinitely for a majority.
       Task(executorPreference: self.clock.taskExecutor) {
         [change, expected = metrics.effectiveMembership.logID] in
         defer { busy.withLock { _ = $0.remove(group.number) } }
@@ -85,7 +88,9 @@ extension RaftHost {
     }
   }
 
-  /// Tries to change the membership of a group; if a leader that was to leave stays, its side effects go on.
+  /// Tries to change the membership of a group, provided that it is still `expected`.
+  ///
+  /// If this leader was to leave and the change fails, it resumes its side effects.
   private func change(
     _ group: UInt64, at node: RaftNode<Machine>, by change: MembershipChange, if expected: LogID?
   ) async {
@@ -98,19 +103,21 @@ extension RaftHost {
     if !ids.contains(node.id) { self.abandonHandover(of: group) }
   }
 
+  /// Lets a group resume the side effects that it held back for a leadership transfer.
   private func abandonHandover(of group: UInt64) {
     self.replicas[group]?.replica?.server?.replica.abandonHandover()
   }
 
-  /// Whether the leadership of a group may move now, as far as the attempts of its side effects are concerned.
+  /// Asks a group to hold back new attempts of side effects, and returns whether its leadership may
+  /// move now.
   private func prepareHandover(of group: UInt64) -> Bool {
     self.replicas[group]?.replica?.server?.replica.prepareHandover() ?? true
   }
 
-  /// The groups that this server leads, in the order in which it gives them away.
+  /// Returns the groups that this server leads, in the order in which it gives them away.
   ///
-  /// Silent groups come first, since writes wait during a transfer. Those with running attempts of side effects come
-  /// last, since the transfer waits for these.
+  /// Quiescent groups come first, since writes wait during a transfer. Groups with running side
+  /// effects come last, since the transfer waits for those.
   private func ledGroups() -> [UInt64] {
     var silent: [UInt64] = []
     var active: [UInt64] = []
@@ -127,7 +134,9 @@ extension RaftHost {
     return silent + active + attempting
   }
 
-  /// Whether most of these members store a new entry; what a silent leader knows of them is old.
+  /// Writes a barrier entry, and returns whether a majority of `ids` stores it.
+  ///
+  /// The leader of a quiescent group has no recent information about its peers without such a test.
   private static func majorityWorks(of ids: [NodeID], _ node: RaftNode<Machine>) async -> Bool {
     let next = node.metrics.lastLogID.nextIndex
     guard (try? await node.writeBarrier()) != nil else { return false }
@@ -140,26 +149,28 @@ extension RaftHost {
     return (try? await node.wait(for: stored, within: node.configuration.electionTimeoutMax)) != nil
   }
 
-  /// Gives leaderships to servers that reach more replicas, are preferred or have fewer, until the task
-  /// is cancelled.
+  /// Balances the leaderships among the servers, until the task is cancelled.
+  ///
+  /// A leadership moves to a server that reaches more replicas, is preferred, or leads fewer
+  /// groups.
   func balance() async {
     let id = self.member.id
     var links = LinkMonitor(timeout: self.options.configuration.electionTimeoutMax)
     var preference = LeaderPreference(
       electionTimeout: self.options.configuration.electionTimeoutMax)
-    // A replica that is unfit to lead declines, and writes wait for each such attempt.
-    let (declined, backoff) = (
-      Guarded<[UInt64: [NodeID: (count: Int, until: Instant)]]>([:]),
-      Backoff(from: .seconds(5), upTo: .seconds(300))
-    )
+    // Back off from a replica that has declined a transfer, since writes wait during each attempt.
+    let declined = Guarded<[UInt64: [NodeID: (count: Int, until: Instant)]]>([:])
+    let backoff = Backoff(from: .seconds(5), upTo: .seconds(300))
+    // The situation in which the last search found no transfer, and until when that result holds.
     var fruitless: (counts: [NodeID: Int], broken: Int, until: Instant)?
-    // The groups that were asked to prepare for a transfer, and may hold back their side effects for it.
+    // The groups that were asked to prepare for a transfer, and may hold back their side effects
+    // for it.
     var asked: Set<UInt64> = []
     func abandonHandovers() {
       for group in exchange(&asked, with: []) { self.abandonHandover(of: group) }
     }
     while !Task.isCancelled {
-      // The counts of the others must show the last round.
+      // Wait until the other servers' heartbeats reflect the last round.
       await self.clock.sleep(for: self.heartbeats.interval * 2)
       let beats = self.heartbeats.heartbeats
       var reports = beats.compactMapValues(\.present)
@@ -171,8 +182,9 @@ extension RaftHost {
       let preferred = self.servers.filter(\.isPreferredLeader).map(\.id)
       let unequal = others.keys.filter { preferred.contains($0) != preferred.contains(id) }
       let due = preference.due(among: unequal.filter(preferred.contains), at: self.clock.now())
-      // A server that is cut off from the directory's leader would learn of no new group.
-      // And a leader judges only its peers, so one with a bad disk would never be replaced.
+      // Move the registry's leadership too if necessary. A server that is cut off from that leader
+      // would learn of no new group. And since a leader judges only its peers, one with a faulty
+      // disk would never be replaced.
       let isUnfit = self.storageFault != nil
       var own = LeaderBalance(own: 1, others: others, isLeaving: isUnfit, evensOut: false, due: due)
       if broken > 0 || !due.isEmpty || isUnfit,
@@ -185,7 +197,8 @@ extension RaftHost {
         isLeaving: self.health.state.withLock { $0.isDraining },
         evensOut: self.options.balancesLeaders, unequal: unequal, due: due)
       counts[id] = self.nodes.leaderCount
-      // Where the replicas are may allow nothing better; then the groups are not searched each time.
+      // The placement of replicas may allow no better balance. Do not repeat a fruitless search in
+      // every round.
       guard !balance.isSettled || broken > 0,
         fruitless.map({ ($0.counts, $0.broken) != (counts, broken) || $0.until <= self.clock.now() }
         )
@@ -196,7 +209,8 @@ extension RaftHost {
       }
       var transfers: [(UInt64, RaftNode<Machine>, NodeID)] = []
       let groups: [UInt64] = self.ledGroups()
-      let (led, now) = (Set(groups), self.clock.now())
+      let led = Set(groups)
+      let now = self.clock.now()
       let pauses = declined.withLock { declined in
         declined = declined.filter { led.contains($0.key) }
         return declined
@@ -212,7 +226,8 @@ extension RaftHost {
       fruitless = transfers.isEmpty ? (counts, broken, self.clock.now() + .seconds(5)) : nil
       asked = asked.intersection(led).union(transfers.map(\.0))
       await transfers.forEach(atOnce: Self.transfersMax) { group, node, successor in
-        // A group that is not prepared keeps its place in the counts, and is asked again in the next round.
+        // A group that is not ready for the transfer still counts as moved in this round, and is
+        // asked again in the next.
         guard self.prepareHandover(of: group),
           (try? await node.transferLeadership(to: successor)) == nil
         else { return }

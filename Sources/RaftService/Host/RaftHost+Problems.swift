@@ -4,12 +4,14 @@ import RaftConcurrency
 import RaftFileStore
 
 extension RaftHost {
-  /// How many healthy replicas look for their own files in each second.
+  /// How many healthy replicas check each second that their files still exist.
   private static var fileChecksMax: Int { 64 }
 
-  /// Lets the replicas look for their files in turns, until the task is cancelled.
+  /// Has the replicas take turns checking that their files still exist, until the task is
+  /// cancelled.
   func checkFiles() async {
-    var (due, lacking): ([UInt64], [UInt64: Instant]) = ([], [:])
+    var due: [UInt64] = []
+    var lacking: [UInt64: Instant] = [:]
     var watch = LossWatch(isOfSharedLog: true)
     while !Task.isCancelled {
       await self.clock.sleep(for: .seconds(1))
@@ -27,7 +29,8 @@ extension RaftHost {
           node?.hosting?.wake()
         }
         let isLacking = await node?.checkFiles(lacking: shared) != nil
-        let (since, now) = (lacking[group], self.clock.now())
+        let since = lacking[group]
+        let now = self.clock.now()
         lacking[group] = isLacking ? since ?? now : nil
         if isLacking, shared == nil, let since, since + LossWatch.delay <= now,
           self.options.server.repairsCorruption
@@ -48,7 +51,8 @@ extension RaftHost {
       var nodes: [RaftNode<Machine>] {
         self.replicas.all.compactMap { $0.server?.node }
       }
-      // A replica may start meanwhile. Only the registry keeps the evidence, and so stores it.
+      // Poll, since a replica may start meanwhile. Only the registry stores the evidence, so the
+      // replicas get just the description.
       while let rival = problems.latest[.rivalCluster] {
         for node in nodes where node.problems[.rivalCluster] == nil {
           node.report(ReplicaProblem(.rivalCluster, rival.description))

@@ -4,15 +4,17 @@ import RaftCollections
 import RaftConcurrency
 import RaftFileStore
 
-// A quiescent replica gets no message after a restart, and an empty one cannot tell a group that will fill
-// it from one that is broken. So their leaders are asked.
+// A replica often cannot judge its own readiness. A quiescent one gets no message after a restart,
+// and an empty one cannot tell whether its group will fill it or is broken. The host therefore asks
+// the leaders of such groups.
 extension RaftHost {
   /// A replica that may not be a current voter.
   private struct Suspect {
     let name: String
     let group: GroupRegistry.Group
-    /// Why it is none; `nil` if only its leader knows.
+    /// Why the replica is not a current voter, or `nil` if only its leader can tell.
     let notCurrentReason: String?
+    /// The index after the last entry that the replica has applied.
     let applied: UInt64
     let incarnation: Incarnation
     /// Whether its machine has failed or paused, as it may on all servers at the same entry.
@@ -34,7 +36,7 @@ extension RaftHost {
   public func waitUntilReady(within limit: Duration = .seconds(60)) async throws(ClusterError) {
     let deadline = self.clock.deadline(in: limit)
     while let reason = await self.notReadyReason() {
-      // Each look at many groups takes time from their start.
+      // Poll less often with many groups, since each check takes time away from their start.
       let time = Duration.milliseconds(10 + self.replicas.records.count / 20)
       try await self.pause(until: deadline, reason, for: time)
     }
@@ -49,14 +51,17 @@ extension RaftHost {
     try await self.registry.canStop(id, within: limit)
   }
 
-  /// How many more servers may fail before the registry or a group stops, of those that this
-  /// server leads; `nil` if it leads none.
+  /// How many more servers may fail before a group that this server leads loses its majority.
+  ///
+  /// The registry counts as a group. The value is `nil` if this server leads none.
   public var failuresTolerated: Int? { self.registry.failuresTolerated }
 
+  /// Returns why the host is not ready, or `nil` if it is.
   private func notReadyReason() async -> String? {
     if let failure = self.failure.current { return "\(failure)" }
     let state = self.health.state.withLock { $0 }
-    // Stored groups work without the directory, once it is clear that no election is to be awaited.
+    // Stored groups work without the registry, so stop waiting for its leader after
+    // `electionLimit`.
     let isLate = state.openedAt.map { $0 + self.electionLimit <= self.clock.now() } ?? false
     if let reason = await self.registry.replica.notReadyReason(
       needsLeader: !state.isCurrent && !isLate)
@@ -94,6 +99,9 @@ extension RaftHost {
     return false
   }
 
+  /// Returns the local replicas that are not known to be current voters.
+  ///
+  /// - Parameter revision: The first revision of the registry that this process has followed.
   private func suspects(in registry: GroupRegistry, since revision: UInt64?) -> [Suspect] {
     let id = self.member.id
     let records = self.replicas.records
@@ -130,7 +138,8 @@ extension RaftHost {
         let isStuck = [.failed, .paused, .unfitMachine].contains(problem.kind)
         return suspect("has a problem: \(problem)", applied: applied, isStuck: isStuck)
       }
-      // A group that was created beside this process has nothing yet that the replica could lack.
+      // A group that was created while this process ran has nothing yet that the replica could
+      // lack.
       let isNew =
         (group.founders.isEmpty || group.founders.contains(assignment)) && !group.lost.contains(id)
         && group.revision > revision ?? .max && node?.identity?.wasMember != true
@@ -170,8 +179,9 @@ extension RaftHost {
       let hasProgress = leaderless.keys.contains { leaders[$0] != nil }
       let former = exchange(&leaderless, with: [:])
       let lacking = suspects.filter { suspect in
-        let (number, servers) = (suspect.group.number, suspect.group.assignments.map(\.server))
-        // Only a group that has gone on without it shows that the cause is on this server.
+        let number = suspect.group.number
+        let servers = suspect.group.assignments.map(\.server)
+        // A stuck machine is this server's fault only if the group has made progress without it.
         guard !suspect.isStuck else { return leaders[number] ?? 0 > suspect.applied }
         let isOlder = servers.contains { responses[$0] == .some(nil) }
         if let applied = leaders[number] ?? (isOlder ? 0 : nil) {
@@ -191,11 +201,13 @@ extension RaftHost {
 
   // MARK: For the other servers
 
+  /// The fewest failures that any group led by this server tolerates, or `nil` if it leads none.
   var groupFailuresTolerated: Int? {
     let led = self.replicas.running.map(\.server.node).filter { $0.hosting?.isLeader == true }
     return led.map { Redundancy(of: $0)?.failuresTolerated ?? 0 }.min()
   }
 
+  /// The reason for each replica that is not migrated or prepared yet, by group number.
   var unpreparedReplicas: [UInt64: String] {
     // Nothing relies on a replica that a move has not added yet.
     self.replicas.records.compactMapValues {
@@ -203,6 +215,8 @@ extension RaftHost {
     }
   }
 
+  /// Returns the number, a description and the serving servers of each group with a replica on
+  /// `server`.
   func groups(on server: NodeID) async -> [(UInt64, String, [NodeID])] {
     let groups = try? await self.registry.node.read { $0.groups }
     return (groups ?? SortedMap()).compactMap { name, group in
@@ -212,6 +226,7 @@ extension RaftHost {
     }
   }
 
+  /// Adds the state of the requested groups that this server leads to the response to a survey.
   func describeGroups(of survey: Survey, in response: inout Survey.Response) {
     let records = self.replicas.records
     response.present = self.nodes.present

@@ -37,6 +37,8 @@ extension RaftHost {
     if let failure = self.failure.current { throw NodeFailure.storage(failure) }
   }
 
+  /// Runs the host's background tasks and the application's work, and then shuts the replicas down
+  /// in order.
   private func serve(_ work: (@Sendable () async throws -> Void)?) async throws {
     self.serveCalls()
     self.store.observe { [nodes] group, request in
@@ -48,12 +50,12 @@ extension RaftHost {
       logger.log(.error, "corruption found", ["reason": $0])
       if $0.isRestored { repairs.note("a block", by: "restored from its own disk") }
     }
-    // In tasks of their own, which the cancellation of the work does not reach before their turn.
+    // These are unstructured tasks, so that cancelling the work does not stop them out of order.
     let steward = Task(executorPreference: self.clock.taskExecutor) {
       await self.registry.waitWhileHeld()
       await self.openReplicas()
       await withDiscardingTaskGroup { group in
-        // The first probe must not be the one that begins the wait for groups without a leader.
+        // Start the timeout for leaderless groups now, instead of at the first readiness probe.
         group.addTask { try? await self.waitUntilReady(within: .seconds(600)) }
         group.addTask { await self.followRegistry() }
         group.addTask { await self.confirmReplicas() }
@@ -72,7 +74,8 @@ extension RaftHost {
       await withDiscardingTaskGroup { group in
         group.addTask { await self.watchServers() }
         group.addTask { await self.health.probe() }
-        // Without its files, the host may have the last copies of its groups.
+        // Keep running if files are only missing: this process may have the last copies of its
+        // groups.
         if let error = await self.store.failure(), error.kind != .missing {
           self.failure.fulfill(error)
         }
@@ -111,7 +114,8 @@ extension RaftHost {
           self.heartbeats.watch(logged.membership?.members ?? [])
         }
       }
-      var (known, wasShort) = (self.nodes.present, false)
+      var known = self.nodes.present
+      var wasShort = false
       var deadlines: [NodeID: Instant] = [:]
       while !Task.isCancelled {
         await self.clock.sleep(for: self.heartbeats.interval * 2)
@@ -139,9 +143,15 @@ extension RaftHost {
     self.heartbeats.watch([])
   }
 
-  /// Gives up the requests to each server that stays absent, once; returns the new deadlines.
+  /// Resets the connections to each server that has stayed absent past its deadline, once per
+  /// absence.
+  ///
+  /// That fails the requests that wait for it.
+  ///
+  /// - Returns: The deadlines to pass to the next call.
   private func resetAbsentServers(at deadlines: [NodeID: Instant]) -> [NodeID: Instant] {
-    let (now, present) = (self.clock.now(), self.nodes.present)
+    let now = self.clock.now()
+    let present = self.nodes.present
     var next: [NodeID: Instant] = [:]
     for id in self.servers.map(\.id) where !present.contains(id) {
       let deadline = deadlines[id] ?? now + self.options.configuration.electionTimeoutMax * 2
@@ -173,7 +183,7 @@ extension Result<Void, any Error> {
 }
 
 extension Array where Element: Sendable {
-  /// Runs the body for all elements, for so many at a time.
+  /// Runs `body` for all elements, with at most `count` running concurrently.
   package func forEach(atOnce count: Int, _ body: @escaping @Sendable (Element) async -> Void) async
   {
     await withTaskGroup(of: Void.self) { group in

@@ -5,11 +5,12 @@ import RaftConcurrency
 
 // Which servers take replicas, and how the replicas are spread over them.
 extension RaftHost {
-  /// Spreads the replicas over the servers, for example after one has joined; call it at any server.
+  /// Spreads the replicas over the servers, for example after one has joined; call it at any
+  /// server.
   ///
-  /// A group with fewer than ``RaftHostOptions/replicaCount`` replicas gets more, and one with a majority
-  /// in one zone loses that. Then replicas move from servers with many to servers with few. Groups with a
-  /// replica on a server that is down are left as they are.
+  /// A group with fewer than ``RaftHostOptions/replicaCount`` replicas gets more, and one with a
+  /// majority in a single zone is spread over more zones. Then replicas move from servers with many
+  /// to servers with few. Groups with a replica on a server that is down are left as they are.
   ///
   /// After a timeout or a cancellation, only the moves that have begun are completed.
   ///
@@ -17,7 +18,8 @@ extension RaftHost {
   ///   - movesAtOnce: How many groups may be moving when another begins; other moves count too.
   ///   - movesPerSecond: How many moves begin in a second at most.
   ///   - limit: How long to work.
-  ///   - isMovable: Whether the group with this name may change; exclude those that you placed yourself.
+  ///   - isMovable: Whether the group with this name may change; exclude those that you placed
+  ///     yourself.
   /// - Returns: The number of moves.
   @discardableResult
   public func rebalance(
@@ -34,6 +36,7 @@ extension RaftHost {
     return count
   }
 
+  /// Rebalances, and adds each move to `count`, which stays valid if the method throws.
   func rebalance(
     _ movesAtOnce: Int, _ movesPerSecond: Double, within limit: Duration,
     where isMovable: @Sendable (String) -> Bool, counting count: inout Int
@@ -77,7 +80,8 @@ extension RaftHost {
     }
   }
 
-  /// How many groups are moving, without those that wait for a server or have no majority.
+  /// Returns the number of moving groups, except those with a lost replica or a server that is
+  /// down.
   @Sendable private func movingCount(in registry: GroupRegistry) -> Int {
     let present = self.nodes.present
     return registry.unsettled.count { name, _ in
@@ -86,6 +90,8 @@ extension RaftHost {
     }
   }
 
+  /// Returns a safer or more even set of servers for a group, or `nil` if it should stay where it
+  /// is.
   private func betterServers(for name: String) async throws(ClusterError) -> [NodeID]? {
     let absent = self.avoided
     return try await self.registry.read(.local) { registry in
@@ -105,19 +111,21 @@ extension RaftHost {
     let membership = self.registry.node.metrics.effectiveMembership.membership
     let ids = membership?.members.map(\.id) ?? []
     let learners = ids.filter { membership?.isPermanentLearner($0) == true }
-    // A server may not have registered yet, or be no member for a moment while it is rebuilt.
+    // A server may not have registered yet, or may briefly not be a member while it is rebuilt.
     let joined = ids.filter { !learners.contains($0) && !registry.isDraining($0) }
     let peers = ((try? self.options.server.peerAddresses()) ?? []).count - learners.count
     return min(3, max(1, peers, Set(joined + registry.candidates).count))
   }
 
-  /// The current registry, as soon as it knows the servers that have just joined, and they count as present.
+  /// Returns the current registry, after waiting briefly until servers that have just joined are
+  /// registered and present.
   ///
   /// Otherwise the first groups of a cluster would be placed in the zones that started first.
   func registeredState(until deadline: Deadline) async throws(ClusterError) -> GroupRegistry {
     let limit = max(deadline.remaining, .seconds(1))
     var registry = try await self.registry.read(within: limit) { $0 }
-    let (now, timeout) = (self.clock.now(), self.options.configuration.electionTimeoutMax)
+    let now = self.clock.now()
+    let timeout = self.options.configuration.electionTimeoutMax
     // Right after a start, no other server counts as present yet.
     let started = self.health.state.withLock { $0.firstFollowedAt ?? now } + timeout
     let awaited = started > now ? self.servers.map(\.id) : self.nodes.present
@@ -134,7 +142,9 @@ extension RaftHost {
 
   // MARK: Learners and dead servers
 
-  /// Gives a permanent learner a vote, and lets it take replicas; ``rebalance(movesAtOnce:movesPerSecond:within:where:)`` gives it existing ones.
+  /// Gives a permanent learner a vote, and lets it take replicas.
+  ///
+  /// To move existing replicas to it, call ``rebalance(movesAtOnce:movesPerSecond:within:where:)``.
   public func promoteServer(_ id: NodeID, within limit: Duration = .seconds(60))
     async throws(ClusterError)
   {
@@ -180,7 +190,8 @@ extension RaftHost {
     return needing.map { "the group '\($0.key)' has no majority without it" }
   }
 
-  /// What the membership says about a server, if the registry has to be told that.
+  /// Returns the profile that the membership implies for a server, or `nil` if the registry needs
+  /// no update.
   func newProfile(of id: NodeID, in registry: GroupRegistry) -> GroupRegistry.Profile? {
     let membership = self.registry.node.metrics.committedMembership.membership
     let known = registry.profile(of: id)
@@ -198,13 +209,16 @@ extension RaftHost {
       .describe(id, profile, avoiding: self.avoided), within: .seconds(2))) != nil
   }
 
-  /// Tells the registry of this server's zone and role; `false` if it would give a learner replicas.
+  /// Records this server's zone and role in the registry.
+  ///
+  /// Returns `false` if that fails for a permanent learner, which would then be given replicas.
   func describeSelf(to registry: GroupRegistry) async -> Bool {
     guard let profile = self.newProfile(of: self.member.id, in: registry) else { return true }
     return await self.describe(self.member.id, as: profile) || !profile.isExcluded
   }
 
-  /// As the registry's leader, keeps it in line with the membership, until the task is cancelled.
+  /// While this server leads the registry, copies zones and roles from the membership into it,
+  /// until the task is cancelled.
   func updateProfiles() async {
     while !Task.isCancelled {
       if self.registry.node.isLeader, let registry = try? await self.registry.node.read({ $0 }) {
@@ -212,7 +226,8 @@ extension RaftHost {
         let news = registry.registered.compactMap { id in
           self.newProfile(of: id, in: registry).map { (id, $0) }
         }
-        // A promoted spare comes first, so that it gets the replicas of the server that it replaces.
+        // A promoted spare comes first, so that it gets the replicas of the server that it
+        // replaces.
         for (id, profile) in news.filter({ !$1.isExcluded }) + news.filter(\.1.isExcluded) {
           guard self.registry.node.metrics.committedMembership == seen,
             await self.describe(id, as: profile)

@@ -3,14 +3,17 @@ public import RaftCluster
 import RaftCollections
 import RaftConcurrency
 
-// The registry records the version of each group. Its leader raises it, and until then each write
-// asks for it, so that none is applied under an older one.
+// The registry records the state machine version of each group, and the group's leader raises the
+// group to it. Until then, each write requires that version, so that none is applied under an older
+// one.
 extension RaftHost {
   /// The newest version of the state machine that this server supports.
   static func machineVersionMax(_ options: RaftHostOptions) -> Int {
     min(Machine.version, options.configuration.machineVersionMax ?? .max)
   }
 
+  /// The lowest version in force among the local groups, and the newest version that this server
+  /// supports.
   var machineVersions: (inForce: Int, max: Int) {
     let inForce = self.replicas.running.map(\.server.node).filter(\.hasClusterState).map(
       \.metrics.machineVersion
@@ -23,9 +26,9 @@ extension RaftHost {
 
   /// Puts a version of the state machine into force in all groups, also in future ones.
   ///
-  /// Call it at any server, when all run the new build; there is no rollback to older ones afterwards.
-  /// It returns when every group has the version, and can be repeated. After a timeout, the remaining
-  /// groups are still raised.
+  /// Call it at any server, when all run the new build; there is no rollback to older ones
+  /// afterwards. It returns when every group has the version, and can be repeated. After a timeout,
+  /// the remaining groups are still raised.
   ///
   /// - Throws: `ClusterError`, of the kind `unsupported` if a server lacks the version or is down.
   public func raiseMachineVersion(
@@ -59,13 +62,14 @@ extension RaftHost {
     id == self.member.id ? self.health.beat : self.heartbeats.heartbeats[id]
   }
 
+  /// Returns the servers whose heartbeats do not show support for a version of the state machine.
   func servers(lacking version: Int) -> [NodeID] {
     guard version > 1 else { return [] }
     return self.servers.map(\.id).filter { self.heartbeat(of: $0)?.machineVersion ?? 1 < version }
   }
 
-  /// Lets new groups begin with the version that a command has put into force in a group here, if all
-  /// servers support it.
+  /// Lets new groups start with the highest version in force in a local group, if all servers
+  /// support it.
   func raiseNewGroups(in registry: GroupRegistry, until deadline: Deadline)
     async throws(ClusterError)
   {
@@ -90,7 +94,8 @@ extension RaftHost {
     }
   }
 
-  /// Raises the groups that this server leads, until the task is cancelled.
+  /// Raises the groups that this server leads to the versions that the registry requires, until the
+  /// task is cancelled.
   func raiseGroups() async {
     let busy = Guarded<Set<UInt64>>([])
     while !Task.isCancelled {
@@ -99,7 +104,7 @@ extension RaftHost {
       let nodes = self.replicas.unraised()
       for case (let number, let version, let node?) in nodes where node.hosting?.isLeader == true {
         guard busy.withLock({ $0.count < 256 && $0.insert(number).inserted }) else { continue }
-        // It can wait for a change of the membership as long as the node runs.
+        // Use a separate task, since raising may wait indefinitely for a membership change.
         Task(executorPreference: self.clock.taskExecutor) {
           if (try? await node.raiseMachineVersion(to: version)) == nil {
             await self.clock.sleep(for: .seconds(1))

@@ -15,8 +15,10 @@ import RaftFiles
 /// }
 /// ```
 ///
-/// The servers form a cluster as those of a ``RaftServer`` do. It keeps the *registry*, which says where
-/// the replicas of each group are. See `docs/guide/groups.md`.
+/// The servers form a cluster in the same way as those of a ``RaftServer``. That cluster replicates
+/// the *registry*, which records the servers of each group. Every host follows the registry, and
+/// starts or deletes its local replicas to match. Stored replicas also start while the registry has
+/// no majority, unless they are the only voter of their group. See `docs/guide/groups.md`.
 public final class RaftHost<Machine: StateMachine>: Sendable {
   @usableFromInline
   typealias MakeNode =
@@ -27,23 +29,26 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
 
   /// The server of the registry, which also has the port.
   package let registry: RaftServer<GroupRegistry>
+  /// The log store that all groups share.
   let store: SharedStore
+  /// Runs the nodes of all groups on shared timers and threads.
   let nodes: NodeHost
   let network: GroupNetwork
+  /// Tracks which hosts are present, so that idle groups need no heartbeats of their own.
   let heartbeats: HostHeartbeats
   let health: HostHealth
   let replicas: ReplicaSupervisor<Machine>
-  /// The groups that no server leads, and from when on they count as broken.
+  /// For each group without a leader, the time from which it counts as broken.
   let leaderless = Guarded<[UInt64: Instant]>([:])
-  /// The restores of replicas that are under way, or whose error nobody has asked for yet.
+  /// The restores of replicas that are running, or whose outcome no client has fetched yet.
   let fills = Guarded<[UInt64: Promise<(any Error)?>]>([:])
   /// When a client has last worked on each successor that this server fills.
   let successorUses = Guarded<[UInt64: Instant]>([:])
-  /// Kept, and replaced, when the replicas have followed the next change of the registry.
+  /// Fulfilled and replaced each time the replicas have followed a change of the registry.
   let registryChange = Guarded(Promise<Void>())
-  /// Kept when the stored replicas run.
+  /// Fulfilled once the stored replicas have been started.
   let opened = Promise<Void>()
-  /// Kept with the reason if the host cannot go on.
+  /// Fulfilled with the reason if the host cannot continue.
   let failure = Promise<StorageError>()
 
   /// Opens the directory and the port of a server; ``run(alongside:)`` starts its groups.
@@ -55,7 +60,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   ///   - peers: The `host:port` of each initial server; see ``ServerOptions/peers``.
   ///   - machine: Returns the state machine of a replica in its initial state, at each start too.
   ///   - configure: Changes further options.
-  /// - Throws: The errors of a ``RaftServer``'s initializer; `ClusterError` if an option is not valid.
+  /// - Throws: The errors of a ``RaftServer``'s initializer; `ClusterError` if an option is not
+  ///   valid.
   @inlinable
   public convenience init(
     id: NodeID? = nil, at address: String, in directory: String, peers: [String],
@@ -69,7 +75,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// Opens the directory and the port of a server whose machines apply their commands without waiting.
+  /// Opens the directory and the port of a server whose machines apply their commands without
+  /// waiting.
   @inlinable
   public convenience init(
     id: NodeID? = nil, at address: String, in directory: String, peers: [String],
@@ -97,7 +104,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     let start = try await ServerStart(
       id, in: path, on: options.fileSystem, options.registryStore, options.server)
     options.server = start.options
-    let (id, registry) = (start.id, try await RaftServer(GroupRegistry(), start))
+    let id = start.id
+    let registry = try await RaftServer(GroupRegistry(), start)
     do {
       self.nodes = try NodeHost(
         id: id, on: registry.executor, clock: options.server.clock,
@@ -152,7 +160,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   /// The thread that serves the sockets and runs all nodes; see ``RaftServer/executor``.
   public var executor: any TaskExecutor { self.registry.executor }
 
-  /// The replicas that were started, by the names of their groups, with the reason if one has stopped.
+  /// The replicas that were started, by the names of their groups, with the reason if one has
+  /// stopped.
   ///
   /// Withheld replicas are left out, since their names still belong to other groups.
   package var startedReplicas:
@@ -161,7 +170,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     self.releasedReplicas.map { ($0.name, $0.server, $0.failure) }
   }
 
-  /// The replicas that are not withheld.
+  /// The replicas that are not withheld; see `WithheldReplicas`.
   var releasedReplicas: [GroupReplica<Machine>] {
     self.replicas.all.filter { !self.replicas.withheld.contains($0.log.group) }
   }
@@ -170,21 +179,23 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   var logger: NodeLogger { self.registry.logger }
   var clock: any NodeClock { self.nodes.clock }
 
-  /// This server's replica of a group, which takes writes and reads as a single server does.
+  /// Returns this server's replica of a group, which takes writes and reads as a single server
+  /// does.
   ///
-  /// The host runs the replica. Ask again for each request: a replica stops when its group is moved away,
-  /// removed or replaced.
+  /// The host runs the replica. Ask again for each request: a replica stops when its group is moved
+  /// away, removed or replaced.
   ///
-  /// - Throws: `ClusterError`, of the kind `notFound` if there is no such group, and `misdirected` if it is
-  ///   on other servers, which `ClusterError.servers` lists. A replica that has failed is `unavailable`,
-  ///   since the others may have failed too and redirects would never end.
+  /// - Throws: `ClusterError`, of the kind `notFound` if there is no such group, and `misdirected`
+  ///   if it is on other servers, which `ClusterError.servers` lists. A replica that has failed is
+  ///   `unavailable`, since the others may have failed too and redirects would never end.
   public func group(_ name: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> RaftServer<Machine>
   {
     try await self.replica(of: name, mustBePrepared: true, within: limit)
   }
 
-  /// The names of all groups of the cluster, sorted, with all changes that any server has acknowledged.
+  /// Returns the sorted names of all groups, reflecting every change that any server has
+  /// acknowledged.
   public func groupNames(within limit: Duration = .seconds(10)) async throws(ClusterError)
     -> [String]
   {
@@ -193,13 +204,15 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// This server's replica of a group, by default even if the application has not prepared it yet.
+  /// Waits for this server's replica of a group, by default even if the application has not
+  /// prepared it yet.
   func replica(of name: String, mustBePrepared: Bool = false, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> RaftServer<Machine>
   {
     if case (let server, .running)? = try await self.runningReplica(of: name) { return server }
     let deadline = self.clock.deadline(in: limit)
-    var (group, registryChange): (GroupRegistry.Group?, Promise<Void>?)
+    var group: GroupRegistry.Group?
+    var registryChange: Promise<Void>?
     func look(before change: Promise<Void>) async throws(ClusterError) -> RaftServer<Machine>? {
       if let (server, phase) = try await self.runningReplica(of: name) {
         guard mustBePrepared, case .preparing(let error) = phase else { return server }
@@ -207,7 +220,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
         try await self.wait(for: change, until: deadline, reason)
         return nil
       }
-      // Stored replicas need no directory.
+      // Consult the registry only after the stored replicas have started, since they do not need
+      // it. Look again only when it has changed.
       if registryChange.map({ $0.current != nil }) ?? true, self.opened.current != nil {
         registryChange = self.registryChange.withLock { $0 }
         group = try await self.lookUp(name, within: deadline.remaining)
@@ -229,7 +243,10 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// Throws if a move has not added the replica to its group yet, or has removed it already.
+  /// Returns the local replica that serves a name, if there is one.
+  ///
+  /// - Throws: A redirect if a move has not added the replica to its group yet, or has already
+  ///   removed it.
   private func runningReplica(of name: String) async throws(ClusterError)
     -> (server: RaftServer<Machine>, phase: ReplicaRecord<Machine>.Phase)?
   {
@@ -242,10 +259,13 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     throw await self.redirection(to: group, named: name)
   }
 
-  /// Asks the group's servers which of them leads it; that does not wake the group.
+  /// Returns an error that redirects to the group's servers, with the leader first.
+  ///
+  /// Asking them which one leads does not wake the group.
   private func redirection(to group: GroupRegistry.Group, named name: String) async -> ClusterError
   {
-    let (ids, present) = (self.serving(group), self.nodes.present)
+    let ids = self.serving(group)
+    let present = self.nodes.present
     let all = self.servers.filter { ids.contains($0.id) }
     // Right after a start, no other server counts as present yet.
     let asked = all.filter { present.contains($0.id) }
@@ -259,9 +279,10 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       redirectingTo: live.isEmpty ? all : leaders + live.filter { !leaders.contains($0) })
   }
 
-  /// The servers of a group, with their ``ServerOptions/metadata``, whether they respond or not.
+  /// Returns the servers of a group, with their ``ServerOptions/metadata``, whether they respond or
+  /// not.
   ///
-  /// Until a move has ended, they are the former ones.
+  /// Until a move has ended, these are the servers from before the move.
   public func servers(of name: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> [Member]
   {
@@ -269,14 +290,17 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     return self.servers.filter { ids.contains($0.id) }
   }
 
+  /// Returns the servers that can serve a group now, which during a move are the former ones.
   func serving(_ group: GroupRegistry.Group) -> [NodeID] {
-    let (assignments, present) = (group.assignments.map(\.server), self.nodes.present)
+    let assignments = group.assignments.map(\.server)
+    let present = self.nodes.present
     let former = (assignments + group.leaving.map(\.server).filter(present.contains)).filter {
       !group.arriving.contains($0)
     }
     return (former.isEmpty ? assignments : former).sorted()
   }
 
+  /// Looks up a group with a linearizable read of the registry.
   func lookUp(_ name: String, within limit: Duration) async throws(ClusterError)
     -> GroupRegistry.Group
   {
@@ -286,6 +310,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     }.get()
   }
 
+  /// Throws `invalid` unless `name` is a valid name for a group.
   static func check(_ name: String) throws(ClusterError) {
     guard (1...256).contains(name.utf8.count),
       !name.unicodeScalars.contains(where: {
@@ -297,7 +322,10 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// Waits briefly before something is checked again, unless the time is over.
+  /// Sleeps between two checks of a condition.
+  ///
+  /// - Throws: An error of the given kind if the deadline has passed, the task is cancelled or the
+  ///   server has stopped.
   func pause(
     until deadline: Deadline? = nil, _ reason: @autoclosure () -> String = "",
     _ kind: ClusterError.Kind = .unavailable, for time: Duration = .milliseconds(5)
@@ -306,7 +334,10 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     await self.clock.sleep(for: time)
   }
 
-  /// Waits for a change before something is checked again, unless the time is over.
+  /// Waits for `change` or the deadline, between two checks of a condition.
+  ///
+  /// - Throws: An error of the given kind if the deadline has already passed, the task is cancelled
+  ///   or the server has stopped.
   func wait(
     for change: Promise<Void>, until deadline: Deadline, _ reason: @autoclosure () -> String,
     _ kind: ClusterError.Kind = .unavailable

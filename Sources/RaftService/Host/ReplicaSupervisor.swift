@@ -4,10 +4,20 @@ import RaftCollections
 import RaftConcurrency
 import RaftFileStore
 
-/// Starts, restarts and deletes the replicas of a host, and keeps the one record of each.
+/// Starts, restarts and deletes the replicas of a host, and owns the `ReplicaRecord` of each.
 ///
-/// The directives for a group are carried out one after the other, so a replica that is slow to stop delays
-/// no other.
+/// Several parties act on a replica at the same time: the registry assigns and removes it, a
+/// failure stops it, a timer restarts it, and an operator may recover it. Starting and stopping
+/// take time, and two replicas of one group must never use the same files.
+///
+/// Requests to start or stop are therefore *directives*, which are carried out one at a time for
+/// each group. While one runs, only the newest further directive is kept, since it describes the
+/// latest desired state. Groups are independent, so a replica that is slow to stop delays no other.
+/// A failed replica is restarted with exponential backoff if that can help; see `ReplicaRetry`.
+///
+/// Until `close()` discards them, records change only in `change(_:_:)`, under one lock. That
+/// method also maintains the set of records that need attention, and wakes the tasks that wait for
+/// a change. A name maps to at most one replica, and a withheld replica takes no requests.
 final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
   typealias Record = ReplicaRecord<Machine>
   typealias Replica = GroupReplica<Machine>
@@ -15,32 +25,38 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
   private enum Stage {
     /// Hooks can still be added.
     case created
+    /// The host runs its replicas.
     case running
+    /// The host is shutting down, and directives are ignored.
     case stopping
   }
 
   private struct State {
     var stage = Stage.created
     var hooks = ReplicaHooks<Machine>()
-    /// For how many replicas hooks are running.
+    /// The number of running hook tasks, for which a shutdown waits.
     var hookCount = 0
-    /// By the numbers of their groups.
+    /// The records, by group number.
     var records: [UInt64: Record] = [:]
-    /// The groups whose replicas take requests, by their names.
+    /// For each name, the number of the group whose replica takes the requests.
     var numbers: [String: UInt64] = [:]
     /// The groups whose records need attention, so that periodic tasks need not search for them.
     var flagged: Set<UInt64> = []
-    /// Who waits for the next change of a name's record, or with `nil` for that of any.
+    /// The tasks that wait for the next change of a name's record; the key `nil` stands for any
+    /// record.
     var watchers: [String?: [Promise<Void>]] = [:]
 
-    /// Lets a replica take the requests for its name, and returns the hooks that the caller must run.
+    /// Routes the requests for a replica's name to it, and returns the hooks that the caller must
+    /// run.
     mutating func admit(_ replica: Replica) -> ReplicaHooks<Machine> {
-      // The name of a replica that is restarted may have passed to a newer group.
+      // Keep the higher number: while a replica restarts, its name may have passed to a newer
+      // group.
       self.numbers[replica.name] = max(self.numbers[replica.name] ?? 0, replica.log.group)
       if !self.hooks.isEmpty { self.hookCount += 1 }
       return self.hooks
     }
 
+    /// Stops routing requests to a replica, unless its name already belongs to another group.
     mutating func withdraw(_ replica: Replica) {
       if self.numbers[replica.name] == replica.log.group { self.numbers[replica.name] = nil }
     }
@@ -48,18 +64,20 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
 
   /// How long a restarted replica must run before its failures are forgotten.
   private static var retryResetInterval: Duration { .seconds(10) }
-  /// How long a restart waits for a machine that hangs.
+  /// How long a restart waits for the previous state machine to be released, before the host fails.
   private static var releaseTimeout: Duration { .seconds(60) }
 
   let factory: ReplicaFactory<Machine>
   let withheld: WithheldReplicas
   private let store: SharedStore
-  /// Kept with the reason if the host cannot go on.
+  /// Fulfilled with the reason if the host cannot continue.
   private let failure: Promise<StorageError>
   private let state = Guarded(State())
 
   init(_ factory: ReplicaFactory<Machine>, _ store: SharedStore, failure: Promise<StorageError>) {
-    (self.factory, self.store, self.failure) = (factory, store, failure)
+    self.factory = factory
+    self.store = store
+    self.failure = failure
     self.withheld = WithheldReplicas(in: store.path, factory.options)
   }
 
@@ -70,6 +88,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
 
   // MARK: Reading
 
+  /// The record of the group with this number.
   subscript(number: UInt64) -> Record? { self.state.withLock { $0.records[number] } }
 
   /// The record of the replica that takes the requests for a name.
@@ -78,6 +97,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
   }
 
   var records: [UInt64: Record] { self.state.withLock { $0.records } }
+  /// All replicas, including those that have stopped or are withheld.
   var all: [Replica] { self.state.withLock { $0.records.values.compactMap(\.replica) } }
 
   /// The replicas that take requests.
@@ -89,14 +109,18 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// The records that need attention, in the order of their groups.
+  /// The records that need attention from a periodic task, in the order of their group numbers.
   var flagged: [(number: UInt64, record: Record)] {
     self.state.withLock { state in
       state.flagged.sorted().compactMap { number in state.records[number].map { (number, $0) } }
     }
   }
 
-  /// Runs the body with a promise that is kept at the next change for this name, or with `nil` for any.
+  /// Runs `body` with a promise that is fulfilled at the next change for `name`, or for any name if
+  /// that is `nil`.
+  ///
+  /// The promise is registered before `body` runs, so a change between a check and a wait is not
+  /// missed.
   func watching<Value, Failure>(
     _ name: String?, _ body: (Promise<Void>) async throws(Failure) -> Value
   ) async throws(Failure) -> Value {
@@ -111,13 +135,15 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     return try await body(change)
   }
 
-  /// Wakes all watchers, since the registry has changed or the replicas have been opened.
+  /// Wakes all watchers, after a change that concerns no single record, such as one of the
+  /// registry.
   func wakeWatchers() {
     let watchers = self.state.withLock { exchange(&$0.watchers, with: [:]) }
     for watcher in watchers.values.joined() { watcher.fulfill(()) }
   }
 
-  /// Returns whether the condition holds before the deadline, and before the task is cancelled.
+  /// Waits until `condition` holds, the deadline passes or the task is cancelled, and returns
+  /// whether it holds.
   @discardableResult
   private func wait(until deadline: Deadline? = nil, for condition: () -> Bool) async -> Bool {
     while !Task.isCancelled, deadline?.isOver != true {
@@ -131,7 +157,9 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     return condition()
   }
 
-  /// The only way to change a record.
+  /// Changes the record of a group under the lock, and wakes its watchers.
+  ///
+  /// A missing record is created for `body`, and one that is empty afterwards is removed.
   @discardableResult
   private func change<Value>(_ number: UInt64, _ body: (inout Record, inout State) -> Value)
     -> Value
@@ -156,12 +184,14 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
 
   // MARK: What the host finds out
 
-  /// Notes the version that the registry demands of a group here, before its replica starts.
+  /// Records the state machine version that the registry requires of a group, even before its
+  /// replica starts.
   func require(version: Int?, of number: UInt64) {
     self.change(number) { record, _ in record.requiredVersion = version }
   }
 
-  /// Forgets the demands that are met, and returns the others.
+  /// Returns the groups that are still below their required version, and clears the requirement of
+  /// the others.
   func unraised() -> [(number: UInt64, version: Int, node: RaftNode<Machine>?)] {
     self.flagged.compactMap { number, record in
       guard let version = record.requiredVersion else { return nil }
@@ -175,7 +205,8 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// Lets the replica lead alone, unless it has been restarted meanwhile.
+  /// Records that a replica may lead as its group's only voter, unless it has stopped or restarted
+  /// meanwhile.
   func noteConfirmed(_ replica: Replica) {
     self.change(replica.log.group) { record, _ in
       if record.replica?.ended === replica.ended, replica.failure == nil {
@@ -184,13 +215,15 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     }
   }
 
+  /// Records that the group's leader has found this incarnation of the replica to be current.
   func noteCurrent(_ number: UInt64, as incarnation: Incarnation) {
     self.change(number) { record, _ in
       if record.replica?.log.identity?.incarnation == incarnation { record.isKnownCurrent = true }
     }
   }
 
-  /// Notes that an operator has corrected a replica, so that a repeated correction is rejected.
+  /// Clears the error of a replica's preparation after an operator has corrected it, so that a
+  /// repeated correction is rejected.
   func forgetPreparationError(of server: RaftServer<Machine>) {
     guard let number = server.node.hosting?.group else { return }
     self.change(number) { record, _ in
@@ -198,17 +231,22 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     }
   }
 
+  /// Marks a replica for replacement because its files have been missing for too long.
   func noteLostFiles(of number: UInt64) {
     self.change(number) { record, _ in record.hasLostFiles = record.replica != nil }
   }
 
-  /// Notes whether a replacement waits for a majority; returns whether that is news.
+  /// Records whether the replacement of a replica waits for a majority, and returns whether that
+  /// has changed.
   @discardableResult
   func noteReplacement(of number: UInt64, waits: Bool) -> Bool {
     self.change(number) { record, _ in exchange(&record.isKnownToWait, with: waits) != waits }
   }
 
-  /// Whether the replica is the assigned one; an unknown incarnation may be, and must not be reused.
+  /// Returns whether a replica is the incarnation that the registry has assigned.
+  ///
+  /// If corruption has destroyed its incarnation, it is assumed to be the first one that it is
+  /// compared with. That incarnation may have voted, so it must not be created again empty.
   func replica(_ replica: Replica, is assignment: GroupRegistry.ReplicaAssignment) -> Bool {
     if let known = replica.log.identity?.incarnation { return known == assignment.incarnation }
     return self.change(replica.log.group) { record, _ in
@@ -219,6 +257,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
 
   // MARK: Starting
 
+  /// Adds a hook, which is allowed only before the host runs.
   func addHook(_ add: (inout ReplicaHooks<Machine>) -> Void) {
     self.state.withLock { state in
       precondition(state.stage == .created, "add the hooks of replicas before the host runs")
@@ -229,8 +268,10 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
   /// Starts the stored replicas.
   ///
   /// - Parameters:
-  ///   - unknown: These stay stopped, since they could pass for members of new groups with their numbers.
-  ///   - areUnconfirmed: Whether those that are their groups' only voters must wait for ``noteConfirmed(_:)``.
+  ///   - unknown: The groups that the registry may never have known. Their replicas stay stopped,
+  ///     since they could be mistaken for members of new groups with the same numbers.
+  ///   - areUnconfirmed: Whether replicas that are their group's only voter must wait for
+  ///     ``noteConfirmed(_:)`` before they lead.
   func open(except unknown: Set<UInt64>, areUnconfirmed: Bool) async {
     self.state.withLock { $0.stage = .running }
     let logs = self.store.groups
@@ -249,6 +290,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     }
   }
 
+  /// Creates and starts the replica for a log, and puts it into service unless it is withheld.
   private func start(_ log: GroupLog) async {
     let server: RaftServer<Machine>
     do {
@@ -258,7 +300,8 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
         Replica(log: log, server: nil),
         (error as? StorageError).map(NodeFailure.storage) ?? .stateMachine("\(error)"))
     }
-    let (replica, number) = (Replica(log: log, server: server), log.group)
+    let replica = Replica(log: log, server: server)
+    let number = log.group
     let isWithheld: Bool = self.withheld.contains(number)
     let hooks = self.change(number) { record, state in
       record.replica = replica
@@ -277,7 +320,8 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     if !hooks.isEmpty { self.run(hooks, for: server, named: replica.name, number) }
   }
 
-  /// Puts a replica into service if it is withheld.
+  /// Puts a withheld replica into service and starts its hooks; it does nothing for any other
+  /// replica.
   private func release(_ number: UInt64) async {
     guard await self.withheld.remove(number), let replica = self[number]?.replica,
       let server = replica.server
@@ -288,7 +332,9 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     if !hooks.isEmpty { self.run(hooks, for: server, named: replica.name, number) }
   }
 
-  /// Runs hooks that are counted already.
+  /// Runs hooks in a new task, and records the outcome of the preparations.
+  ///
+  /// The caller must already have incremented `hookCount`.
   private func run(
     _ hooks: ReplicaHooks<Machine>, for server: RaftServer<Machine>, named name: String,
     _ number: UInt64
@@ -304,7 +350,8 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
           guard count == server.forwarding.changeStore?.status.replacementCount else {
             return false
           }
-          (record.phase, record.preparedCount) = (.running, count)
+          record.phase = .running
+          record.preparedCount = count
           return true
         }
       }
@@ -312,7 +359,8 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// An import or a snapshot may have undone what the preparations did.
+  /// Runs the preparations again if an import or a snapshot has replaced the state, which may have
+  /// undone them.
   private func prepareAgainIfReplaced(_ server: RaftServer<Machine>, _ number: UInt64) {
     let work = self.change(number) { record, state -> (ReplicaHooks<Machine>, String)? in
       guard let replica = record.replica, replica.server === server, record.phase == .running,
@@ -325,7 +373,8 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     if let (hooks, name) = work { self.run(hooks, for: server, named: name, number) }
   }
 
-  /// Keeps a node out of elections if it is the only voter, and its group is not confirmed yet.
+  /// Returns the supervision that keeps an unconfirmed sole voter out of elections, or `nil` if the
+  /// replica is confirmed.
   private func supervision(of number: UInt64) -> Supervision? {
     guard self[number]?.isUnconfirmed == true else { return nil }
     var supervision = Supervision(refillsRolledBackPeers: true) { _, _ in nil }
@@ -338,11 +387,15 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     return supervision
   }
 
+  /// Records that a replica has stopped or could not start, takes it out of service, and plans its
+  /// retry.
   private func end(_ replica: Replica, _ failure: NodeFailure) {
     replica.server?.replica.close()
-    let (number, now) = (replica.log.group, self.clock.now())
+    let number = replica.log.group
+    let now = self.clock.now()
     let isFailure = failure != .shutdown && !self.store.hasFailed
-    // Before the replica counts as ended, since its deletion or restart withdraws this.
+    // Announce the failure before the replica counts as ended. From then on, a deletion or restart
+    // may withdraw the announcement.
     if isFailure { self.factory.heartbeats.note(number, hasFailed: true) }
     let hasRun = replica.server?.node.identity != nil
     let voters = replica.server?.node.voterIDs ?? []
@@ -366,9 +419,13 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
 
   // MARK: Directives
 
-  /// Carries a directive out, or lets it wait behind another; a retry gives way to any.
+  /// Carries out a directive, or queues it if the group is busy.
   ///
-  /// It waits only briefly for a replica that exists.
+  /// A queued directive replaces any earlier queued one, except that a retry is dropped if the
+  /// group is busy.
+  ///
+  /// The call returns at once if the group is busy. Otherwise it waits for the work, but for at
+  /// most 250 ms if the replica already exists, since stopping one can be slow.
   func submit(_ directive: Record.Directive, for number: UInt64) async {
     let (wasBusy, exists) = self.change(number) { record, _ in
       if case .retry = directive, record.isBusy {} else { record.next = directive }
@@ -384,7 +441,11 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     await self.wait { self[number]?.isBusy != true }
   }
 
-  /// Carries out the directives of a group that the caller has made busy.
+  /// Starts a task that carries out a group's directives until none is left.
+  ///
+  /// The caller must have marked the group as busy.
+  ///
+  /// - Returns: A promise that is fulfilled when the group is idle again.
   private func work(on number: UInt64) -> Promise<Void> {
     let done = Promise<Void>()
     Task(executorPreference: self.clock.taskExecutor) {
@@ -411,6 +472,8 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     }
   }
 
+  /// Creates, releases, recreates or deletes the local replica so that it matches the registry's
+  /// record.
   private func follow(_ group: GroupRegistry.Group, named name: String, _ isWithheld: Bool) async {
     let number = group.number
     guard
@@ -438,6 +501,11 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     self.factory.scheduleBootstrap(of: group, at: assignment, by: self[number]?.node)
   }
 
+  /// Stops a replica and deletes its data, after giving the archiver a chance to save a leader's
+  /// last entries.
+  ///
+  /// - Parameter copy: Saves the data once the replica has stopped. If it returns `false`, nothing
+  ///   is deleted.
   private func delete(_ number: UInt64, after copy: ((Replica) async -> Bool)? = nil) async {
     guard let replica = self[number]?.replica else { return }
     defer { self.factory.nodes.markers?.remove(number) }
@@ -462,7 +530,9 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     self.change(number) { record, _ in record.noteDeleted() }
   }
 
-  /// Stops a replica, lets the body make it the only voter, and starts it again; directives wait meanwhile.
+  /// Stops a replica, lets `body` make it the only voter, and starts it again.
+  ///
+  /// Directives for the group wait meanwhile. The replica is restarted even if `body` throws.
   func recover(
     _ number: UInt64, until deadline: Deadline,
     by body: @escaping @Sendable (GroupLog) async throws -> Void
@@ -497,9 +567,10 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
 
   // MARK: Retrying
 
-  /// Starts failed replicas again, since a shortage of descriptors, memory, space or threads passes.
+  /// Restarts failed replicas when their retries are due, until the task is cancelled.
   ///
-  /// It also removes leftover files, until the task is cancelled.
+  /// Many failures are temporary, such as a shortage of file descriptors, memory, disk space or
+  /// threads. This loop also removes leftover files from the store.
   func retryReplicas() async {
     var cleaned = self.clock.now()
     while !Task.isCancelled {
@@ -513,7 +584,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// Starts a failed replica again, or ends the retries of one that works.
+  /// Restarts a failed replica whose retry is due, or ends the retries of one that works again.
   private func restart(_ number: UInt64) async {
     let now = self.clock.now()
     guard let record = self[number], let replica = record.replica, let retry = record.retry,
@@ -523,7 +594,7 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
       if retry.due + Self.retryResetInterval <= now { self.endRetries(of: replica) }
       return
     }
-    // Two machines must not use the same files.
+    // Wait until the previous state machine is released, since two must not use the same files.
     guard record.node?.hosting?.hasReleasedMachine ?? true else {
       guard retry.due + Self.releaseTimeout <= now else { return }
       let reason = "the machine of '\(name)' hangs since its replica stopped (\(failure))"
@@ -533,11 +604,13 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     self.change(number) { record, _ in record.isKnownCurrent = false }
     self.factory.heartbeats.note(number, hasFailed: false)
     await self.start(replica.log)
-    // A follower starts silent, and its leader has given it up.
+    // Wake the replica: a follower starts quiescent, and its leader no longer contacts it.
     self.factory.nodes.wake([number])
     await self.factory.resumeBootstrap(of: name, number, as: incarnation, by: self[number]?.node)
   }
 
+  /// Clears the failure history of a restarted replica once it has a leader and has applied all
+  /// committed entries.
   private func endRetries(of replica: Replica) {
     guard let metrics = replica.server?.node.metrics, metrics.leader != nil,
       metrics.applied.nextIndex >= metrics.committed.nextIndex,
@@ -553,11 +626,13 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
 
   // MARK: Stopping
 
-  /// Ends hooks, locks and writes, and then the leaders, so that they can hand over.
+  /// Prepares a shutdown by ending hooks, locks and writes, and then stopping the leaders so that
+  /// they hand over.
   func drain() async {
     self.state.withLock { $0.stage = .stopping }
     await self.wait { !self.records.values.contains(where: \.isBusy) }
-    let (options, services) = (self.factory.options, self.all.compactMap { $0.server?.replica })
+    let options = self.factory.options
+    let services = self.all.compactMap { $0.server?.replica }
     let deadline = self.clock.deadline(in: options.server.drainTimeout)
     // Hooks end first, since they still write, for example the outcomes of effects.
     for service in services {
@@ -574,10 +649,14 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     await leaders.forEach(atOnce: 256) { if !handover.isOver { await $0.stop() } }
   }
 
-  /// Stops the remaining replicas after ``drain()``, and forgets all.
+  /// Stops the replicas that remain after ``drain()``, and discards all records.
   func close() async {
     await self.all.forEach(atOnce: 1024) { await $0.stop() }
-    self.state.withLock { ($0.records, $0.numbers, $0.flagged) = ([:], [:], []) }
+    self.state.withLock { state in
+      state.records = [:]
+      state.numbers = [:]
+      state.flagged = []
+    }
     self.wakeWatchers()
   }
 }

@@ -2,12 +2,15 @@ import Raft
 import RaftConcurrency
 import RaftFiles
 
-/// The replicas of a host that run, but must get neither requests nor hooks, and are not archived.
+/// The replicas of a host that run, but get no requests, run no hooks and are not archived.
 ///
-/// The successor of a group has that group's name while it is filled, and stored replicas start without
-/// the registry. So an empty file marks each such replica. It is durable before the replica is created, and
-/// removed when the registry has put the group into service. No restart can therefore expose a successor
-/// early, and a file that is left over only makes its replica wait for the registry.
+/// While a group is being replaced, its successor has the same name but must not serve yet. The
+/// registry knows that, but after a restart the stored replicas start without it. An empty marker
+/// file therefore identifies each such replica.
+///
+/// The marker is durable before the replica is created, and is removed only when the registry has
+/// put the group into service. No restart can thus expose a successor early, and a leftover marker
+/// only makes its replica wait for the registry.
 final class WithheldReplicas: Sendable {
   private static let prefix: String = "WITHHELD-"
 
@@ -22,10 +25,10 @@ final class WithheldReplicas: Sendable {
 
   func contains(_ number: UInt64) -> Bool { self.numbers.withLock { $0.contains(number) } }
 
-  /// Reads the marks of the stored replicas, and removes all others.
+  /// Reads the markers of the stored replicas, and deletes any others.
   func load(for stored: [UInt64]) async {
     let names: [String]? = try? await self.options.withFiles { try $0.names(in: self.directory) }
-    // If the marks cannot be read, only the registry can say which replicas may serve.
+    // If the markers cannot be listed, withhold all replicas until the registry releases them.
     let marked: [UInt64] =
       names?.filter { $0.hasPrefix(Self.prefix) }
       .compactMap { UInt64($0.dropFirst(Self.prefix.count)) } ?? stored
@@ -33,7 +36,7 @@ final class WithheldReplicas: Sendable {
     for number in Set(marked).subtracting(stored).sorted() { await self.remove(number) }
   }
 
-  /// Marks a replica that does not exist yet.
+  /// Durably marks a replica as withheld; call it before the replica is created.
   func insert(_ number: UInt64) async throws {
     self.numbers.withLock { _ = $0.insert(number) }
     try await self.options.withFiles { files in
@@ -42,7 +45,7 @@ final class WithheldReplicas: Sendable {
     }
   }
 
-  /// Returns whether the replica was withheld.
+  /// Removes the marker of a replica, and returns whether the replica was withheld.
   @discardableResult
   func remove(_ number: UInt64) async -> Bool {
     guard self.contains(number) else { return false }
@@ -54,7 +57,7 @@ final class WithheldReplicas: Sendable {
     return true
   }
 
-  /// The mark of a replica in the directory of a shared log.
+  /// Returns the path of a replica's marker in the directory of the shared log.
   static func path(of number: UInt64, in directory: String) -> String {
     FilePath.joining(directory, "\(Self.prefix)\(number)")
   }

@@ -1,7 +1,7 @@
 import Raft
 import RaftCluster
 
-// Puts what the monitor has measured into the words of the log and of the status.
+// Turns the monitor's measurements into log output and problems for the status.
 extension CallMonitor {
   /// Creates the monitor of a server or host, which logs its slow calls.
   convenience init(_ options: ServerOptions, logger: NodeLogger, throttle: LogThrottle) {
@@ -15,7 +15,8 @@ extension CallMonitor {
     }
   }
 
-  /// The worst recent operations and queries, two of each kind, so that neither hides the other.
+  /// The worst recent slow calls as problems, with at most two operations and two queries so that
+  /// neither kind hides the other.
   var problems: [ServerHealth.Problem] {
     var named: [SlowCall] = []
     for call in self.recentSlowCalls
@@ -27,16 +28,18 @@ extension CallMonitor {
     return named.map { ServerHealth.Problem(.slowCalls, "\($0.subject) \($0.predicate)") }
   }
 
-  /// The recent slow call for which writes have most likely waited, preferably one of this group.
+  /// Returns the recent slow call that has most likely delayed writes, preferably one in `group`.
   ///
-  /// A call on SQLite holds up only its own group, whereas one in memory can block the thread of all.
+  /// A call on SQLite delays only its own group, whereas one in memory can block the thread that
+  /// all groups share.
   func culprit(in group: String?) -> SlowCall? {
     let blocking: [SlowCall] = self.recentSlowCalls.filter(\.blocksWrites)
     return blocking.first { $0.group == group }
       ?? blocking.first { group == nil || $0.canBlockCore }
   }
 
-  /// Names the listed operation and the group that have recently taken the most time here, if there are any.
+  /// A phrase that names the listed operation and the group that have recently taken the most time,
+  /// or `nil` if there are none.
   var busiest: String? {
     let figures: Figures = self.figures(of: .recent, groupsMax: 1)
     let operation = figures.names.first { $0.name.kind == .operation && $0.figures.count > 0 }
@@ -47,10 +50,12 @@ extension CallMonitor {
 }
 
 extension CallMonitor.SlowCall {
-  /// Such as "the query 'report' in the group 'acme'".
+  /// The call as the subject of a sentence, such as "the query 'report' in the group 'acme'".
   var subject: String { self.name.phrase + (self.group.map { " in the group '\($0)'" } ?? "") }
 
-  /// Such as "took 3 s"; it is rounded, so that the replicas of an operation mostly say the same.
+  /// The duration as the rest of that sentence, such as "took 3 s".
+  ///
+  /// It is rounded, so that the replicas that ran the same operation mostly report the same text.
   var predicate: String {
     let milliseconds: Int64 = self.duration.nanoseconds / 1_000_000
     let step: Int64 = [1000, 100, 10].first { $0 <= milliseconds } ?? 1
@@ -61,7 +66,7 @@ extension CallMonitor.SlowCall {
 }
 
 extension Duration {
-  /// Such as `1.250s`.
+  /// The duration in seconds with three decimals, such as `1.250s`.
   fileprivate var secondsText: String {
     let milliseconds: Int64 = self.nanoseconds / 1_000_000
     return "\(milliseconds / 1000).\(String(1000 + milliseconds % 1000).dropFirst())s"
@@ -69,7 +74,8 @@ extension Duration {
 }
 
 extension RaftServer {
-  /// Lets the replica report its calls to the monitor of its server or host; call it before the node runs.
+  /// Lets the replica report its calls to the monitor of its server or host; call it before the
+  /// node runs.
   func measureCalls(in group: String?) {
     let application: (any RaftApplication.Type)? = MachineCapabilities<Machine>.application
     let names: CallNames = application?.callNames ?? CallNames()

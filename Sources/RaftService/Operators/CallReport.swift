@@ -1,15 +1,16 @@
 import Raft
 
-/// Which operations and queries take the time of a server or host, without their arguments.
+/// A profile of the time that a server or host spends on operations and queries.
 ///
-/// A call counts at one server, so the figures of all servers can be added up. A query counts where it runs, and an
-/// operation at the leader. A slow call is listed by every server on which it was slow.
+/// It has their names, but never their arguments. Each call is counted at only one server, so the
+/// figures of all servers can be added up: a query counts where it runs, and an operation at the
+/// leader. A slow call is listed by every server on which it was slow.
 public struct CallReport: Hashable, Sendable, Codable {
   /// The time that the figures cover.
   public enum Period: String, Hashable, Sendable, Codable {
     /// The last 30 to 60 seconds.
     case recent
-    /// The time since the server's start; for a group, since that of its replica.
+    /// The time since the server started; for a group, since its replica started.
     case sinceStart
   }
 
@@ -17,7 +18,8 @@ public struct CallReport: Hashable, Sendable, Codable {
   public struct Call: Hashable, Sendable, Codable {
     /// `operation` or `query`.
     public let kind: String
-    /// Its name in the application's `operations`; otherwise a word in parentheses, such as `(closure)`.
+    /// Its name in the application's `operations`; otherwise a word in parentheses, such as
+    /// `(closure)`.
     public let name: String
   }
 
@@ -33,7 +35,7 @@ public struct CallReport: Hashable, Sendable, Codable {
     public package(set) var seconds: Double
     /// How long the longest one ran.
     public package(set) var secondsMax: Double
-    /// The longest one; `nil` without any.
+    /// The call that ran longest, or `nil` if there was none.
     public package(set) var longest: Call?
   }
 
@@ -61,17 +63,21 @@ public struct CallReport: Hashable, Sendable, Codable {
     public let group: String?
     /// How long it ran, or has run so far.
     public let seconds: Double
-    /// How many seconds ago it has ended; `nil` while it runs.
+    /// How many seconds ago it ended; `nil` while it runs.
     public let age: Double?
   }
 
   /// How many seconds the figures cover.
   public let seconds: Double
-  /// Each listed operation and query, and the others that were called; those with the most time first.
+  /// All listed operations and queries, and any others that were called, sorted by descending total
+  /// time.
   public let calls: [CallRow]
-  /// The groups with the most time, in that order; none on a server without groups.
+  /// The groups that took the most time, in descending order; empty on a server without groups.
   public let groups: [GroupRow]
-  /// The slow calls that are running, and the last one of up to 100 names and groups, whatever the period.
+  /// The slow calls that are running, and the latest one for each of up to 100 pairs of name and
+  /// group.
+  ///
+  /// The period does not affect this list.
   public let slowCalls: [SlowCall]
 }
 
@@ -82,7 +88,7 @@ extension CallReport {
     let groupCountMax: Int
   }
 
-  /// The most groups that an operator gets.
+  /// The maximum number of groups in the response to an operator.
   package static var groupCountMax: Int { 10_000 }
 
   fileprivate init(of monitor: CallMonitor, _ period: Period, groupCountMax: Int, at now: Instant) {
@@ -114,7 +120,9 @@ extension CallReport.Figures {
 }
 
 extension RaftServer {
-  /// Which operations and queries take this server's time; it waits for nothing, not even for a call that is stuck.
+  /// Returns a report of which operations and queries take this server's time.
+  ///
+  /// It never waits, not even for a call that is stuck.
   ///
   /// The replica of a group returns the report of its host.
   ///
@@ -130,7 +138,9 @@ extension RaftServer {
 }
 
 extension RaftHost {
-  /// Which operations, queries and groups take this host's time; it waits for nothing, and wakes no group.
+  /// Returns a report of which operations, queries and groups take this host's time.
+  ///
+  /// It never waits, and wakes no group.
   ///
   /// - Parameters:
   ///   - period: The time that the figures cover.

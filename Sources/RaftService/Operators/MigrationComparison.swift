@@ -1,14 +1,20 @@
 import RaftCodec
 
-/// How the migrations that a database has run differ from those that a server's build declares.
+/// The differences between the migrations that a database has run and those that a server's build
+/// declares.
+///
+/// An operator reviews it before repairing migrations. The repair request carries `digest`, so that
+/// the server applies only what the operator has seen.
 package struct MigrationComparison: Hashable, Sendable, Codable {
-  /// One step, without the first and the last lines that both texts share.
+  /// A step whose two texts differ, without the leading and trailing lines that they share.
   package struct Difference: Hashable, Sendable, Codable {
     /// The number of the step, from 1.
     package let step: Int
     /// The number of the first line that differs, from 1.
     package let line: Int
+    /// The differing lines of the text that the database has run.
     package let applied: [String]
+    /// The differing lines of the text that the build declares.
     package let declared: [String]
     /// Whether the end of a text is missing, because the response would be too long.
     package let isTruncated: Bool
@@ -23,18 +29,20 @@ package struct MigrationComparison: Hashable, Sendable, Codable {
     package let isTruncated: Bool
   }
 
-  /// About how many bytes of text a comparison has at most.
+  /// The approximate limit for the total text in a comparison.
   private static let bytesMax: Int = 256 << 10
 
   /// The digest of all steps of the build.
   package let build: String
-  /// The digest of the whole texts that differ or are pending, so that a repair does only what the operator has seen.
+  /// The digest of the complete texts of all differing and pending steps, even if they are
+  /// truncated here.
   package let digest: String
   package let differences: [Difference]
-  /// Empty if no step differs, since there is no repair then.
+  /// The steps that a repair would run; empty if no step differs, since there is nothing to repair
+  /// then.
   package let pending: [PendingStep]
 
-  /// Compares the steps at these indices.
+  /// Creates a comparison of the steps at `indices`, which are those that differ.
   package init(applied: [String], declared: [String], at indices: [Int]) {
     self.build = Self.digest(of: declared)
     let pending: [Int] = indices.isEmpty ? [] : Array(declared.indices.dropFirst(applied.count))
@@ -55,7 +63,7 @@ package struct MigrationComparison: Hashable, Sendable, Codable {
     }
   }
 
-  /// Hexadecimal digits that identify a list of texts.
+  /// Returns a hexadecimal hash that identifies a list of texts.
   package static func digest(of texts: [String]) -> String {
     var hash = ContentHash()
     for text in texts { hash.update(with: Array("\(text.utf8.count):\(text)".utf8)) }

@@ -1,7 +1,8 @@
 import Raft
 package import RaftCluster
 
-/// The body of the calls that look into an application, or change its timers and side effects.
+/// The body of the operator calls that inspect an application, or change its timers, side effects
+/// or migrations.
 struct ApplicationCall: Hashable, Codable {
   enum Response<Value: Codable & Sendable>: Codable {
     case done(Value)
@@ -15,11 +16,11 @@ struct ApplicationCall: Hashable, Codable {
   var count = 0
   var isLocal = false
   var milliseconds: UInt32 = 0
-  /// Only for `selectEffects`.
+  /// The effects to list; used only by `selectEffects`.
   var selection: EffectSelection?
-  /// Only for `changeGivenUp`.
+  /// The pass to advance; used only by `changeGivenUp`.
   var pass: GivenUpPass?
-  /// Only for `repairMigrations`: that of the comparison which the operator has accepted.
+  /// The digest of the comparison that the operator has accepted; used only by `repairMigrations`.
   var digest: String?
 
   var limit: Duration { .milliseconds(min(self.milliseconds, OperatorCall.Change.millisecondsMax)) }
@@ -43,11 +44,14 @@ package struct QueryRows: Hashable, Sendable, Codable {
   package init() {}
 }
 
-// `group` is required at a host, and rejected elsewhere. With `isLocal`, the server gives what it has
-// applied, which needs no majority. A change throws `notFound` unless its subject is pending.
+// In these calls, `group` is required at a host and rejected elsewhere. With `isLocal`, the server
+// reads its own applied state, which needs no majority. Changing a timer or an effect throws
+// `notFound` unless it is pending.
 extension OperatorClient {
-  /// The most timers or effects, and the most rows, that a server returns.
-  package static let (listedMax, rowsMax) = (1000, 100_000)
+  /// The maximum number of timers, effects or group names in one response.
+  package static let listedMax = 1000
+  /// The maximum number of rows in the response to a query.
+  package static let rowsMax = 100_000
 
   package func timers(in group: String?, limit: Int, isLocal: Bool = false)
     async throws(ClusterError) -> TimerList
@@ -55,9 +59,13 @@ extension OperatorClient {
     try await self.ask(.timers, ApplicationCall(group: group, count: limit, isLocal: isLocal))
   }
 
-  /// Without a group, a host lists the local effects of all its replicas; that wakes none of them.
+  /// Lists pending effects.
   ///
-  /// A selection has a call of its own, which an older server rejects; in the other call it would ignore it.
+  /// With `isLocal` and no group, a host lists the effects of all its replicas, without waking
+  /// them.
+  ///
+  /// A selection is sent as a separate call, so that an older server rejects it instead of silently
+  /// ignoring it.
   package func effects(
     in group: String?, limit: Int, isLocal: Bool = false,
     selection: EffectSelection = EffectSelection()
@@ -68,7 +76,7 @@ extension OperatorClient {
     return try await self.ask(.selectEffects, request)
   }
 
-  /// Lets the server carry out the next slice of a pass over the effects that are given up.
+  /// Asks the server to process the next slice of a pass that retries or removes given-up effects.
   package func advance(_ pass: GivenUpPass, in group: String?) async throws(ClusterError)
     -> GivenUpPass.Slice
   {
@@ -86,7 +94,7 @@ extension OperatorClient {
     }
   }
 
-  /// Runs a statement that only reads.
+  /// Runs a read-only SQL statement.
   package func query(_ sql: String, in group: String?, limit: Int, isLocal: Bool = false)
     async throws(ClusterError) -> QueryRows
   {
@@ -106,7 +114,7 @@ extension OperatorClient {
     let _: Bool = try await self.ask(.removeEffect, ApplicationCall(group: group, text: id))
   }
 
-  /// Runs the migrations that the server's replica lacks, after the SQL if there is any.
+  /// Runs `sql`, if it is given, and then the migrations that the server's replica lacks.
   package func migrate(after sql: String?, in group: String?) async throws(ClusterError) {
     let _: Bool = try await self.ask(.migrate, ApplicationCall(group: group, text: sql ?? ""))
   }
@@ -118,9 +126,10 @@ extension OperatorClient {
     try await self.ask(.compareMigrations, ApplicationCall(group: group))
   }
 
-  /// Records the text of the server's build for the steps that differ, and runs the SQL and the pending migrations.
+  /// Accepts the build's text for the steps that differ, and runs `sql` and the pending migrations.
   ///
-  /// It has no effect if one of these fails, or if a comparison would now have other differences.
+  /// It has no effect if any of that fails, or if the differences have changed since `comparison`
+  /// was made.
   package func repairMigrations(
     _ comparison: MigrationComparison, after sql: String?, in group: String?
   )

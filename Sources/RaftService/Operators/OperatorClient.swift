@@ -1,7 +1,7 @@
 package import Raft
 package import RaftCluster
 
-/// The service calls of operators, after `ServiceRequest.operatorPrefix`.
+/// The names of the service calls of operators, without the prefix `ServiceRequest.operatorPrefix`.
 enum OperatorCall: String {
   case status, transfer, remove, backup, groups, recover, promote, demote, rebalance, skip, top
   case canStop = "can-stop"
@@ -20,8 +20,9 @@ enum OperatorCall: String {
   case repairMigrations = "repair-migrations"
 
   var name: String { ServiceRequest.operatorPrefix + self.rawValue }
-  /// Whether it is one of the calls for selections of effects, which release 0.6.0 lacks.
+  /// Whether this is one of the calls that select effects, which release 0.6.0 lacks.
   var selectsEffects: Bool { [.selectEffects, .changeGivenUp].contains(self) }
+  /// Whether the call changes the cluster, so that a lost response leaves its outcome unknown.
   var changesState: Bool {
     [.transfer, .remove, .recover, .promote, .demote, .rebalance, .skip].contains(self)
       || [.cancelTimer, .retryEffect, .removeEffect, .changeGivenUp, .migrate].contains(self)
@@ -58,7 +59,7 @@ enum OperatorCall: String {
     case notMember
     case checked(ProbeResult)
     case changedRole
-    /// Release 0.6.0 names no timer.
+    /// The item was skipped, with the affected timer if there is one; release 0.6.0 never names it.
     case skipped(timer: SkippedTimer?)
     case rebalanced(moves: Int, isDone: Bool)
     case failed(ClusterError)
@@ -76,14 +77,18 @@ extension Calls {
     OperatorCall.recover.name)
 }
 
-/// Operates one server through its raft port.
+/// The client for an operator's calls to one server, through its raft port.
+///
+/// It encodes the calls of `raftctl`, and turns transport errors into `ClusterError`s that say
+/// whether a change may have taken effect. It does not fail over to other servers.
 package struct OperatorClient: Sendable {
   /// Sends a service call once.
   package typealias Send =
     @Sendable (_ name: String, _ body: [UInt8], _ limit: Duration) async throws(TransportError) ->
     [UInt8]
 
-  /// The time for a server's last attempt, and for its response.
+  /// The time that the client waits beyond the server's own limit, for the server's last attempt
+  /// and its response.
   static let margin = Duration.seconds(10)
 
   let address: String
@@ -91,14 +96,17 @@ package struct OperatorClient: Sendable {
   private let send: Send
 
   package init(of address: String, timeout: Duration, send: @escaping Send) {
-    (self.address, self.timeout, self.send) = (address, timeout, send)
+    self.address = address
+    self.timeout = timeout
+    self.send = send
   }
 
   package func status() async throws(ClusterError) -> ServerStatus {
     try await self.response(to: .status, [], within: self.timeout)
   }
 
-  /// What a host knows about its groups, problems first; `nil` if the server is no host.
+  /// Returns what a host knows about its groups, problems first, or `nil` if the server is not a
+  /// host.
   package func groups(limit: Int) async throws(ClusterError) -> HostStatus? {
     try await self.response(to: .groups, [UInt8](encoding: limit), within: self.timeout)
   }
@@ -121,7 +129,8 @@ package struct OperatorClient: Sendable {
     }
   }
 
-  /// Makes this voter the leader, or any other than the present one; returns the new leader.
+  /// Transfers the leadership to a voter, or with `nil` to any other voter, and returns the new
+  /// leader.
   package func transferLeadership(to id: NodeID?) async throws(ClusterError) -> NodeID {
     guard case .transferred(let leader) = try await self.change(.transfer, id) else {
       throw self.malformed.afterChange
@@ -202,14 +211,15 @@ package struct OperatorClient: Sendable {
     }
   }
 
-  /// Passes a backup on piece by piece, without verifying it.
+  /// Passes a backup to `output` piece by piece, without verifying it.
   package func streamBackup(
     consistency: ReadConsistency, to output: (_ piece: [UInt8], BackupProgress) throws -> Void
   ) async throws {
     func call(_ body: [UInt8]) async throws -> [UInt8] {
       try await self.call(.backup, body, within: self.timeout)
     }
-    var (transfer, offset) = (Backup.Transfer(consistency), UInt64(0))
+    var transfer = Backup.Transfer(consistency)
+    var offset = UInt64(0)
     do {
       while case (let bytes, let total) = try await transfer.piece(at: offset, by: call),
         !bytes.isEmpty
@@ -224,7 +234,8 @@ package struct OperatorClient: Sendable {
     await transfer.end(by: call)
   }
 
-  /// Downloads the backup of a host; `nil` if the server is none, or of an older release.
+  /// Downloads the backup of a host, or returns `nil` if the server is not a host or runs an older
+  /// release.
   package func backUpHost(
     to path: String, consistency: ReadConsistency = .linearizable,
     progress: @escaping @Sendable (String) -> Void = { _ in }
@@ -258,7 +269,8 @@ package struct OperatorClient: Sendable {
     try await self.restoringClient(progress).restore(from: path, only: group)
   }
 
-  /// Replaces the state of a group with a backup, as ``RaftHost/replaceGroup(_:restoring:retryingFor:)`` does.
+  /// Replaces the state of a group with a backup, as
+  /// ``RaftHost/replaceGroup(_:restoring:retryingFor:)`` does.
   package func replaceGroup(
     _ name: String, restoring path: String,
     progress: @escaping @Sendable (String) -> Void = { _ in }
@@ -274,7 +286,7 @@ package struct OperatorClient: Sendable {
   private func restoringClient(_ progress: @escaping @Sendable (String) -> Void)
     async throws(ClusterError) -> HostBackupClient
   {
-    // Otherwise each group would wait for a server that is down, or no host.
+    // Check once up front, or each group would wait for a server that is down or is not a host.
     guard try await self.groups(limit: 0) != nil else {
       throw ClusterError(
         .invalid, "\(self.address) is not a host: a single server restores a backup at its start")
@@ -306,6 +318,9 @@ package struct OperatorClient: Sendable {
     return outcome
   }
 
+  /// Sends a call, and translates transport errors into advice for the operator.
+  ///
+  /// Only the calls for backups are retried after a lost connection, since they are safe to repeat.
   func call(_ call: OperatorCall, _ body: [UInt8], within limit: Duration)
     async throws(ClusterError) -> [UInt8]
   {

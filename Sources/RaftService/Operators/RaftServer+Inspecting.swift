@@ -4,7 +4,7 @@ import RaftTCPTransport
 
 /// The store of a machine whose state an operator can query.
 package protocol QueriedStore {
-  /// Runs a statement that only reads, with the limits of a client's query.
+  /// Runs a read-only statement, with the limits of a client's query.
   ///
   /// It ends the statement before the row that would exceed `rowsMax` or `bytesMax`.
   func rows(of sql: String, rowsMax: Int, bytesMax: Int, within limit: Duration, workLimit: Int)
@@ -15,14 +15,14 @@ package protocol QueriedStore {
 }
 
 extension RaftServer {
-  /// Adds the handlers with which `raftctl` looks into an application.
+  /// Adds the handlers with which `raftctl` inspects and repairs an application.
   ///
   /// - Parameters:
   ///   - port: The server that takes the calls.
   ///   - find: Returns the replica of a group, or the server itself.
   ///   - all: Returns the replicas of a host.
   ///   - groupNames: Returns the names of all groups of a host's cluster.
-  ///   - supervisor: That of a host.
+  ///   - supervisor: The supervisor of a host's replicas, or `nil` for a single server.
   static func registerApplicationCalls(
     in table: inout ServiceTable, at port: RaftServer<some StateMachine>,
     find: @escaping @Sendable (String?, Duration) async throws(ClusterError) -> RaftServer,
@@ -30,7 +30,8 @@ extension RaftServer {
     groupNames: (@Sendable (Duration) async throws(ClusterError) -> [String])? = nil,
     supervisor: ReplicaSupervisor<Machine>? = nil
   ) {
-    let (clock, logger) = (port.node.clock, port.logger)
+    let clock = port.node.clock
+    let logger = port.logger
     func handle<Value: Codable & Sendable>(
       _ call: OperatorCall,
       _ body: @escaping @Sendable (ApplicationCall, Deadline) async throws -> Value
@@ -56,7 +57,8 @@ extension RaftServer {
         @escaping @Sendable (ApplicationRunner<Machine>, String, Duration) async throws -> Bool
     ) {
       handle(call) { request, deadline in
-        let (id, server) = (request.text, try await find(request.group, request.limit))
+        let id = request.text
+        let server = try await find(request.group, request.limit)
         logger.log(
           .notice, "operator request",
           ["request": call.rawValue, "id": id, "group": request.group ?? "none"])
@@ -69,7 +71,8 @@ extension RaftServer {
     change(.cancelTimer, of: "timer") { try await $0.cancelTimer($1, within: $2) }
     change(.retryEffect, of: "effect") { try await $0.retryEffect($1, within: $2) }
     change(.removeEffect, of: "effect") { try await $0.removeEffect($1, within: $2) }
-    /// Without a group, a host looks at what all its replicas have.
+    /// Returns the applications to inspect, which for a local request without a group are all of a
+    /// host's.
     @Sendable func applications(_ request: ApplicationCall, _ deadline: Deadline) async throws
       -> [ApplicationService]
     {
@@ -184,7 +187,8 @@ extension RaftServer {
       throw self.replica.explained(error)
     }
     guard let store = self.node.durableStore as? any QueriedStore else { throw noSQL }
-    // An operator also sees the rows that keep a migration from succeeding.
+    // Wait only briefly for the schema, and ignore a failure: an operator must be able to see the
+    // rows that make a migration fail.
     if let migrator = self.replica.migrator, migrator.schema == .unused {
       try? await migrator.awaitSchema(until: self.node.clock.deadline(in: deadline.rest / 2))
     }
@@ -201,7 +205,7 @@ extension ClusterError {
 }
 
 extension GivenUpPass {
-  /// What the log output says about a slice of this pass.
+  /// Returns the fields with which a slice of this pass is logged.
   fileprivate func logFields(for slice: Slice, in group: String?) -> [String: Any] {
     var fields: [String: Any] = [
       "request": self.change == .retry ? "retry-given-up" : "remove-given-up",

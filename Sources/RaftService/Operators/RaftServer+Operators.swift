@@ -6,7 +6,8 @@ import RaftPlatform
 extension RaftServer {
   /// What this server knows about itself and its cluster.
   ///
-  /// Like the other asynchronous properties, it is `@concurrent`, so that the compiler names a missing `await`.
+  /// Like the other asynchronous properties, it is `@concurrent`, so that the compiler names a
+  /// missing `await`.
   @concurrent public var status: ServerStatus {
     get async {
       let readiness = await self.readiness
@@ -16,8 +17,9 @@ extension RaftServer {
         failuresTolerated: self.failuresTolerated,
         notes: self.repairWarnings + (lead ?? [])
           + [self.forwarding.application?.mistake].compactMap(\.self))
-      (status.machineVersion, status.machineVersionMax) =
-        self.host?.machineVersions ?? (status.machineVersion, self.node.machineVersionMax)
+      let versions: (inForce: Int, max: Int)? = self.host?.machineVersions
+      if let versions { status.machineVersion = versions.inForce }
+      status.machineVersionMax = versions?.max ?? self.node.machineVersionMax
       if case let id = raft_build_id(), id != 0 {
         status.build = String(String(1 << 32 | UInt64(id), radix: 16).dropFirst())
       }
@@ -63,7 +65,8 @@ extension RaftServer {
       guard group == nil else { throw ClusterError(.invalid, "the server has no groups") }
       return self
     }
-    // An unknown call would look like an older release.
+    // Reject the calls for hosts explicitly, since an unknown call would look like an older
+    // release.
     for call in [OperatorCall.rebalance, .drain, .resume, .removeGroup] {
       self.handle(call, in: &table) { _ in
         .failed(ClusterError(.invalid, "the server runs a single group"))
@@ -97,6 +100,7 @@ extension RaftServer {
     }
   }
 
+  /// Skips the log entry with the given index, or removes the timer or effect with the given ID.
   func skip(_ change: OperatorCall.Change) async throws(ClusterError) -> OperatorCall.Outcome {
     let item = change.item ?? ""
     let timer: SkippedTimer?
@@ -132,11 +136,12 @@ extension RaftServer {
     }
   }
 
-  /// Removes a member by this function, unless it is unknown.
+  /// Removes a member by calling `remove`, or returns `notMember` if the cluster does not have it.
   func remove(_ change: OperatorCall.Change, by remove: (NodeID, Duration) async throws -> Void)
     async throws -> OperatorCall.Outcome
   {
-    let (id, deadline) = (try change.member, self.node.clock.deadline(in: change.limit))
+    let id = try change.member
+    let deadline = self.node.clock.deadline(in: change.limit)
     try await self.confirmMembership(within: change.limit)
     let metrics = await self.node.settledMetrics
     let memberships = [metrics.effectiveMembership, metrics.committedMembership]

@@ -4,14 +4,17 @@ import RaftConcurrency
 import RaftSockets
 import RaftTCPTransport
 
-// Decides what is wrong with a server, for its status and its gauges alike.
+// Decides what is wrong with a server. The status and the gauges both use this one list.
 extension RaftServer {
   /// The ledger of the disk that has the application's data.
   var disk: DiskLedger { self.host?.disk ?? self.node.disk }
 
-  /// The health, with what only the host knows about its groups.
+  /// Returns the server's health, with the problems that affect writes first.
+  ///
+  /// - Parameter groups: The problems of a host's groups, which only the host knows.
   func health(readiness: ProbeResult, groups: [ServerHealth.Problem]) async -> ServerHealth {
-    let (monitor, now) = (self.shared.monitor, self.node.clock.now())
+    let monitor = self.shared.monitor
+    let now = self.node.clock.now()
     let times = WriteMonitor.Stage.allCases.map { monitor.times(of: $0, at: now) }
     let backup = self.backups?.summary(at: self.node.clock.timestamp())
     var problems = self.replicaProblems() + groups + self.failedWrites(at: now)
@@ -65,7 +68,8 @@ extension RaftServer {
       archiveAge: archive?.hasArchive == true ? archive?.age : nil)
   }
 
-  /// What to do about a server that is not ready; `nil` if it lacks a leader.
+  /// The remedy for a server that is not ready, or `nil` for the usual one, which assumes that it
+  /// has no leader.
   private var readinessRemedy: String? {
     get async {
       guard self.replica.stopping.current == nil else { return Remedies.stopping }
@@ -83,7 +87,10 @@ extension RaftServer {
       + self.repairWarnings.map { .init(.repaired, $0) }
   }
 
-  /// A few failures in a row are part of each election, so only lasting ones affect writes.
+  /// Returns a problem for each reason why writes have recently failed.
+  ///
+  /// Every election makes a few writes fail. A problem therefore counts as affecting writes only
+  /// while failures continue, and only after five seconds unless a quota is the cause.
   private func failedWrites(at now: Instant) -> [ServerHealth.Problem] {
     func isPresent(_ cause: WriteMonitor.Cause, _ failures: WriteMonitor.Failures) -> Bool {
       (cause.reason == .quota || failures.first + .seconds(5) <= failures.last)
@@ -93,7 +100,8 @@ extension RaftServer {
       ($0.0.scope == .groups ? 0 : 1, $0.1.last) > ($1.0.scope == .groups ? 0 : 1, $1.1.last)
     }
     var reasons: Set<WriteMonitor.Reason> = []
-    // Each reason is named once, with the group where it is worst.
+    // Name each reason once, preferring failures that continue, and then the latest in a specific
+    // group.
     return (all.filter(isPresent) + all).filter { reasons.insert($0.0.reason).inserted }.map {
       cause, failures in
       var group: String?
@@ -108,7 +116,7 @@ extension RaftServer {
     }
   }
 
-  /// What to do about writes that fail for this reason; `nil` if no more is known than usual.
+  /// Returns a specific remedy for writes that fail for this reason, or `nil` for the usual one.
   private func remedy(for reason: WriteMonitor.Reason, in group: String?) -> String? {
     switch reason {
     case .quota, .storageFull: nil
@@ -120,7 +128,10 @@ extension RaftServer {
     }
   }
 
-  /// A cluster whose servers are far apart has longer timeouts, and so a higher limit.
+  /// Returns a problem for each stage of a write whose median time is too high.
+  ///
+  /// Except for syncs, the limit grows with the election timeout, which is longer for distant
+  /// servers.
   private func slowStages(_ times: [WriteMonitor.Times]) -> [ServerHealth.Problem] {
     let limit = max(0.25, self.node.configuration.electionTimeoutMin / .seconds(4))
     let stages: [(kind: ServerHealth.Kind, limit: Double, subject: String)] = [
@@ -130,7 +141,8 @@ extension RaftServer {
       (.slowMachine, limit, "its SQL commands are slow: running a batch"),
     ]
     return zip(stages, times).compactMap { stage, times in
-      // One long batch is no trend, and very long ones are never many.
+      // Require several samples, but fewer if they are very long, since few of those fit into the
+      // period.
       guard times.recent.count >= (times.recent.seconds < 10 ? 4 : 2),
         let median = times.recent.quantile(0.5), median > stage.limit
       else { return nil }
@@ -142,13 +154,15 @@ extension RaftServer {
     }
   }
 
+  /// On the leader, the ways in which the zones of the voters endanger availability.
   private var placementRisks: [ServerHealth.Problem] {
     let metrics = self.node.metrics
     guard metrics.state == .leader, let membership = metrics.effectiveMembership.membership else {
       return []
     }
     let voters = membership.members.filter { membership.isVoter($0.id) }
-    let (zones, known) = (voters.map(\.zone), Set(membership.members.compactMap(\.zone)).sorted())
+    let zones = voters.map(\.zone)
+    let known = Set(membership.members.compactMap(\.zone)).sorted()
     var risks: [String] = []
     if known.count > 1, zones.hasZoneMajority,
       let zone = known.first(where: { zone in 2 * zones.count { $0 == zone } > zones.count })
@@ -166,6 +180,7 @@ extension RaftServer {
 }
 
 extension [ApplicationService] {
+  /// The application mistakes, failing timers and failing effects of these replicas.
   var problems: [ServerHealth.Problem] {
     var problems: [ServerHealth.Problem] = self.lazy
       .compactMap { application in application.mistake.map(application.located) }
@@ -190,14 +205,16 @@ extension [ApplicationService] {
 }
 
 extension ApplicationService {
-  /// Puts the name of the group before a text, if this is the application of one.
+  /// Prefixes a text with the name of the application's group, if it has one.
   fileprivate func located(_ text: String) -> String {
     self.name.map { "in the group '\($0)', \(text)" } ?? text
   }
 }
 
 extension ServerHealth {
-  /// The problems besides those of a replica; their names label a gauge.
+  /// The kinds of problems other than those in `ReplicaProblem.Kind`.
+  ///
+  /// The raw values label a gauge.
   enum Kind: String, CaseIterable {
     case quota, placement, clock, repaired, application, certificate
     case notReady = "not_ready"

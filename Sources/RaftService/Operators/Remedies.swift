@@ -1,44 +1,48 @@
 import Raft
 
-/// What the status tells an operator to do; `RaftRemedyTests` follows each text until the cluster is healthy.
+/// The advice that the status gives an operator for each problem.
+///
+/// `RaftRemedyTests` follows each text until the cluster is healthy.
 enum Remedies {
-  /// For `not_ready` at a server that shuts down.
+  /// The remedy for `not_ready` at a server that is shutting down.
   static let stopping: String = "Start it again when it has stopped."
-  /// For `not_ready` at a server that has a leader.
+  /// The remedy for `not_ready` at a server that has a leader.
   static let catchingUp: String =
     "It has a leader, so it may only need time. If this lasts, read its log."
-  /// For `writes_failing` if a build does not support the writes.
+  /// The remedy for `writes_failing` if a build does not support the writes.
   static let unsupported: String =
     "Finish the upgrade of all servers, or hold back the writes that need it."
-  /// For `clock` if the log's time is ahead; it never goes back.
+  /// The remedy for `clock` if the time in the Raft log, which never goes back, is ahead of the
+  /// clocks.
   static let logAhead: String =
     "Synchronize the clocks of the servers. If they are right, wait: they gain 14 minutes a day on "
     + "the log's time."
-  /// For `placement` if groups lack replicas or zones.
+  /// The remedy for `placement` if groups lack replicas or zones.
   static let misplacedGroups: String = "Run 'raftctl rebalance'."
-  /// For `archive_behind` if the archive continues another history than the log.
+  /// The remedy for `archive_behind` if the Raft log has diverged from its archive.
   static let otherHistory: String =
     "Stop the servers, move the cluster's directory of backups aside, also where it is uploaded to, and "
     + "start them. Keep that directory: it has writes that the cluster lacks. The status can then report "
     + "its backups as vanished, for one interval or until a restart."
 
-  /// For `writes_failing` beside a slow call for which writes wait.
+  /// Returns the remedy for `writes_failing` if writes wait for a slow call.
   static func shorten(_ culprit: CallMonitor.SlowCall) -> String {
     "Writes wait for \(culprit.subject), which \(culprit.predicate): make it shorter. Mend the other "
       + "problems too."
   }
 
-  /// For `writes_failing` by overload, if the server knows what causes its load.
+  /// Returns the remedy for `writes_failing` under overload, if the server knows what causes its
+  /// load.
   static func sendFewerWrites(busiest: String) -> String {
     "Mend the other problems first. If there are none, send fewer writes; most time goes to \(busiest)."
   }
 
-  /// For `slow_machine`, if the server knows what takes its time.
+  /// Returns the remedy for `slow_machine`, if the server knows what takes its time.
   static func shortenCommands(busiest: String) -> String {
     "\(Self.usual(for: .slowMachine)) Most time goes to \(busiest)."
   }
 
-  /// For backups that a server no longer has.
+  /// Returns the remedy for backups that a server has lost.
   static func remedy(for loss: BackupLoss) -> String {
     let end: String = "This report ends after one interval of the backups, or at a restart."
     return switch loss {
@@ -47,10 +51,11 @@ enum Remedies {
     }
   }
 
-  /// A local backup of a state in memory also stores a snapshot.
+  /// The command for a local backup, which for a state in memory also stores a snapshot.
   private static let localBackup: String =
     "'raftctl backup --local FILE ADDR', with FILE on another disk"
 
+  /// Returns the default remedy for a problem of the server.
   static func usual(for kind: ServerHealth.Kind) -> String {
     switch kind {
     case .quota: "Delete data, or raise the quota."
@@ -103,6 +108,7 @@ enum Remedies {
     }
   }
 
+  /// Returns the default remedy for a problem of a replica.
   static func usual(for kind: ReplicaProblem.Kind) -> String {
     switch kind {
     case .failed: "Remove the cause, and restart the server."
@@ -111,7 +117,7 @@ enum Remedies {
       "Unless the other servers have a leader, first run \(Self.localBackup). Then restart the server "
         + "with the files put back. If they are gone and the others have a leader, restart it with an "
         + "empty directory; a host replaces a group's replica by itself. Otherwise restore that backup."
-    // A rival that is only stopped may return, so its silence ends nothing.
+    // A rival cluster that is merely stopped may return, so its data must be moved aside.
     case .rivalCluster:
       "Choose the cluster that is to stay. Stop the servers of the other one, move their directories "
         + "aside (on a host that was left behind only the subdirectory 'directory'), and start them."
