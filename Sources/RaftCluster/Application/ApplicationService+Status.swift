@@ -2,15 +2,18 @@ import Raft
 import RaftCollections
 
 extension ApplicationState.TimerFailure {
-  /// The reason of a timer that cannot fire while the disks are full, whether in memory or on SQLite.
+  /// The failure reason of a timer that cannot fire because the disks are full.
   static let noRoom: String =
     "it waits for room on the disks of the leader and a majority: free some space, or delete data"
 
+  /// Whether the timer failed because the disks are full.
   var lacksRoom: Bool { self.reason == Self.noRoom }
 }
 
 extension ApplicationService {
-  /// The numbers of pending timers and side effects, each followed by those of them that have failed.
+  /// The numbers of pending timers and side effects, and how many of each have failed.
+  ///
+  /// `failing` counts the side effects that are being retried or have been given up.
   package var counts: (timers: Int, failingTimers: Int, effects: Int, failing: Int) {
     self.read {
       (
@@ -20,14 +23,14 @@ extension ApplicationService {
     }
   }
 
-  /// The numbers of timers and side effects once the leader has logged those that wait for it.
+  /// The numbers of timers and side effects that there will be once all actions are confirmed.
   package var eventualCounts: (timers: Int, effects: Int) {
     var state = self.read { $0 }
     for cause in state.unconfirmed.causes { state.apply(cause) }
     return (state.timers.count, state.effects.count)
   }
 
-  /// The first timer that has failed, with the reason.
+  /// A message about the earliest failed timer, with the reason; `nil` if none has failed.
   package var timerFailure: String? {
     self.read { state in
       guard let due = state.failingTimers.first?.key, let timer = state.timers[due] else {
@@ -37,7 +40,9 @@ extension ApplicationService {
     }
   }
 
-  /// On the leader: the next timer with the reason, if it is late although it has not failed.
+  /// A message that says why the next timer is late although it has not failed.
+  ///
+  /// It is `nil` if that timer is not late, and on followers.
   package var timerWait: String? {
     guard let due = self.timerDelay.lateTimer, let timer = self.read({ $0.timers[due] }),
       timer.failure == nil
@@ -46,13 +51,14 @@ extension ApplicationService {
     return "\(self.subject(timer, at: due)) is late: \(reason)"
   }
 
+  /// Names a timer and its operation, as the subject of a status message.
   private func subject(_ timer: ApplicationState.Timer, at due: Stamp) -> String {
     let name: String = timer.name.map { " '\($0.prefix(100))'" } ?? ""
     let operation: String? = try? self.buffer.name(of: PayloadReader(timer.command))
     return "the timer \(due.text)\(name)" + (operation.map { " of the operation '\($0)'" } ?? "")
   }
 
-  /// A text that is equal on equal replicas.
+  /// A summary of the state that is equal on replicas that agree, so that tests can compare them.
   package var summary: String {
     self.read { state in
       let stamps = Array(state.timers.keys) + Array(state.attempts.keys)

@@ -3,67 +3,101 @@ import RaftCollections
 import RaftConcurrency
 import Synchronization
 
-/// Holds the ``ApplicationState`` of a replica, and wakes the tasks that wait for it to change.
+/// Owns a replica's timers, side effects and events, and wakes the tasks that wait for changes.
 ///
-/// The state has its own lock, so that these tasks neither wait for the machine nor open its database.
+/// The ``EnvelopeApplier`` changes the ``ApplicationState`` as it applies the log. Other tasks act
+/// on that state: they fire timers, perform side effects, and deliver events. They must neither
+/// wait for a slow command nor open an idle database, so the state lives here under its own lock,
+/// apart from the state machine.
+///
+/// Each kind of ``Waiter`` has a one-shot promise. A task takes it with ``signal(for:)``, reads the
+/// state, and then waits. A change that concerns the task fulfills the promise after releasing the
+/// lock. Since the promise is taken before the state is read, no wake-up is lost.
+///
+/// Invariant: at most one ``TimerTask`` runs. It starts when this replica leads and has timers or
+/// unconfirmed commands, and ends when that no longer holds. Both decisions are made under the
+/// lock, so an idle replica needs no task.
 package final class ApplicationService: Sendable {
-  /// Who waits for a change.
+  /// The kinds of task that wait for a change of the state.
+  ///
+  /// Paused subscribers are those that are rate-limited. Readers wait for a ``Confirmation``.
   enum Waiter: Int, CaseIterable {
     case subscribers, pausedSubscribers, timerTask, effectTask, readers
   }
 
   private struct State {
     var replicated = ApplicationState()
-    /// For each waiter; a promise is taken when it is kept.
+    /// The promise of each kind of waiter, by its raw value; it is removed when it is fulfilled.
     var signals: [Promise<Void>?] = Waiter.allCases.map { _ in nil }
+    /// This node's leadership; `nil` if it does not lead, or the service is closed.
     var leadership: LeaderID?
-    /// The task that confirms actions and fires timers; it exists only on a leader that has some.
+    /// The task that confirms actions and fires timers; only a leader with such work has one.
     var timerTask: Task<Void, Never>?
+    /// Whether a call of `performEffects` is running for this replica.
     var isPerforming = false
+    /// Why the service was closed; `nil` while it is open.
     var closed: String?
-    /// Why subscribers get no events for now, not even those that are kept.
+    /// Why subscribers temporarily get no events, not even buffered ones; `nil` in normal
+    /// operation.
     var suspended: String?
     var name: String?
-    /// When the first timer is due that the log has set since the leader chose the next ones.
+    /// The earliest due time of the timers that change entries have set since `chooseTimers`.
     var earliestNewTimer: Timestamp?
-    /// The memory of the events since the pauses of subscribers were last ended.
+    /// The size of the events that were added since paused subscribers were last woken.
     var newEventBytes: Int = 0
   }
 
-  /// About how much processor time it takes to wake a subscriber and to hand it a batch of events.
+  /// The approximate processor time that it takes to wake a subscriber and hand it a batch.
   private static let deliveryCost: Duration = .microseconds(10)
 
-  /// Whether this task is performing a side effect.
+  /// Whether the current task is running the application's handler for a side effect.
   static let isInHandler = TaskLocal(wrappedValue: false)
 
+  /// Collects the actions of the command that is being applied.
   package let buffer: ActionBuffer
   let limits: ApplicationLimits
+  /// The names of the commands to reject while there are too many side effects or timers.
   let admission = Guarded(Admission())
+  /// Writes to the replica's log output, without throttling.
   private let writeLog: LogThrottle.Destination
-  /// This replica's number in the ``EventBudget`` of its host.
+  /// This replica's number in the ``EventBudget`` of its host; `nil` on a standalone server.
   private let budgetNumber: UInt64?
-  /// Fires timers until ``nextRound()`` returns `nil`; set before the node runs.
+  /// Starts the ``TimerTask``, which runs until ``nextRound()`` returns `nil`.
+  ///
+  /// It is set before the node runs.
   let fireTimers = GuardedClosure<@Sendable () -> Task<Void, Never>?>({ nil })
-  /// The index of the last command that this replica has run.
+  /// The log index of the last command that this replica has run.
   let lastCommand = Atomic<UInt64>(0)
+  /// Decides when the leader confirms commands that have requested no actions.
   let recordSchedule = RecordSchedule()
+  /// Holds new writes back while they keep replacing a timer that is due.
   let writeGate = WriteGate()
+  /// Holds new attempts of side effects back before a planned leadership transfer.
   let attemptGate: AttemptGate
+  /// Measures how long the commands of timers take.
   let timerStopwatch = TimerStopwatch()
+  /// Tracks whether the next timer is late, for the server's status.
   let timerDelay = TimerDelay()
-  /// Whether actions wait for a ``Confirmation``.
+  /// Whether the log has had a ``Confirmation``, so that actions now take effect only through one.
   let isConfirming = Atomic(false)
-  /// Whether a task is logging the parts of a ``Confirmation``.
+  /// Whether a task is appending the parts of a large ``Confirmation``; only one may at a time.
   let isLoggingParts = Atomic(false)
-  /// Set when an operator removes one, for which others may wait.
+  /// Set when an operator removes a timer, so that the leader retries the failed timers at once.
   let hasRemovedTimer = Atomic(false)
-  /// Whether the version of the machine was raised, so that confirmations begin once all members read them.
+  /// Whether this replica has seen the state machine's version rise.
+  ///
+  /// A cluster that had actions before confirmations existed starts to use them after such a raise,
+  /// once all members can read them.
   let hasSeenRaise = Atomic(false)
-  /// The version in force when this replica was last seen to be current.
+  /// The state machine's version at the last check; `Int.max` if the replica had not caught up.
+  ///
+  /// It distinguishes a new raise from an old one that the replica is only replaying.
   let currentVersion = Atomic(Int.max)
-  /// The size of the replicated state, for the core, which must not wait for the lock.
+  /// The size of the replicated state, which the node's core can read without taking the lock.
   let byteCount = Atomic(0)
+  /// Whether the state machine can roll a command back, because the leader evaluates it first.
   private let canRollBack: Bool
+  /// Records the application's first programming error, such as nondeterministic actions.
   let mistakes: ApplicationMistakes
   private let state = Guarded(State())
 
@@ -89,9 +123,10 @@ package final class ApplicationService: Sendable {
     self.limits.eventBudget?.remove(budgetNumber, releasing: self.read { $0.events.byteCount })
   }
 
-  /// Logs a failure, unless the ``LogThrottle`` only counts it.
+  /// Writes a line to the log output, unless the ``LogThrottle`` suppresses it as a repetition.
   ///
-  /// - Parameter item: Names what has failed for good, if the line is its only record.
+  /// - Parameter item: Identifies what has failed permanently, if this line is the only record of
+  ///   it. The throttle has a higher limit for such lines.
   func log(
     _ level: NodeLogger.Level, _ message: String, _ fields: [String: Any], item: String? = nil
   ) {
@@ -101,33 +136,39 @@ package final class ApplicationService: Sendable {
     throttle.log(level, message, fields, of: self.name, item: item, to: self.writeLog)
   }
 
-  /// The first thing that the application has done wrong since this replica has started.
+  /// The application's first programming error since this replica started; `nil` if there is none.
   package var mistake: String? { self.mistakes.first }
 
-  /// The name of the group, with which the IDs of its side effects begin.
+  /// The name of the replica's group, which prefixes the IDs of side effects; `nil` without a
+  /// group.
   package var name: String? {
     get { self.state.withLock { $0.name } }
     set { self.state.withLock { $0.name = newValue } }
   }
 
+  /// Calls `body` with the replicated state while holding the lock, and returns its result.
   func read<Value: Sendable>(_ body: (ApplicationState) -> Value) -> Value {
     self.state.withLock { body($0.replicated) }
   }
 
-  /// Whether the leader's record lacks an applied command, even one that has asked for nothing.
+  /// Returns whether an applied command still needs a ``Confirmation``, even one without actions.
   func isRecordBehind(in state: ApplicationState) -> Bool {
     !state.unconfirmed.causes.isEmpty
       || state.confirmed?.rawValue ?? .max < self.lastCommand.load(ordering: .acquiring)
   }
 
+  /// Returns whether a leader would need a ``TimerTask`` in this state.
   private func hasLeaderWork(in state: State) -> Bool {
     !state.replicated.timers.isEmpty || self.isRecordBehind(in: state.replicated)
   }
 
-  /// Whether some actions wait for the leader to log them.
+  /// Whether some applied commands have actions that the leader has not confirmed yet.
   package var hasUnconfirmedActions: Bool { self.read { !$0.unconfirmed.causes.isEmpty } }
 
-  /// The time of the next timer, or of the next retry of a side effect if this server performs them.
+  /// Returns when the next timer or retry is due, if that is after `time`.
+  ///
+  /// A test cluster uses it to advance its clock. Failed timers are left out, and retries count
+  /// only if this server performs side effects.
   package func nextDue(after time: Timestamp) -> Timestamp? {
     self.state.withLock { state in
       let retries = state.replicated.attempts.elements(from: Stamp(time: time, number: .max))
@@ -139,7 +180,7 @@ package final class ApplicationService: Sendable {
 
   // MARK: Changes
 
-  /// Changes the state, and publishes its size.
+  /// Changes the state under the lock, and updates ``byteCount`` and the host's ``EventBudget``.
   private func measuring<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
     self.state.withLock { state in
       let eventBytes: Int = state.replicated.events.byteCount
@@ -150,9 +191,10 @@ package final class ApplicationService: Sendable {
     }
   }
 
-  /// Drops the oldest events until so many bytes are free, but none that is later than the time.
+  /// Drops the oldest events in order to free the given number of bytes.
   ///
-  /// - Returns: How many bytes it has freed, and the time of the oldest event that is left.
+  /// - Parameter time: Events that were published after this time are kept; `nil` protects none.
+  /// - Returns: The number of bytes freed, and the time of the oldest remaining event.
   func dropEvents(through time: Timestamp?, freeing bytes: Int) -> (freed: Int, oldest: Timestamp?)
   {
     self.measuring { state in
@@ -162,7 +204,9 @@ package final class ApplicationService: Sendable {
     }
   }
 
-  /// Changes the state, and then wakes the waiters that the body names.
+  /// Changes the state, and then wakes the waiters that `body` returns.
+  ///
+  /// It also starts the ``TimerTask`` if one is needed, and enforces the host's ``EventBudget``.
   private func change(_ body: (inout State) -> [Waiter]) {
     let signals = self.measuring { state in
       let signals = body(&state).compactMap { state.signals[$0.rawValue].take() }
@@ -175,7 +219,11 @@ package final class ApplicationService: Sendable {
     self.limits.eventBudget?.enforce()
   }
 
-  /// Changes the replicated state, and wakes those for whom there is something new.
+  /// Changes the replicated state, and wakes the waiters that the change concerns.
+  ///
+  /// On the leader, it also logs the side effects that the change has given up.
+  ///
+  /// - Parameter due: The earliest due time of the timers that a change entry sets, if any.
   private func changeReplicated(
     settingTimer due: Timestamp? = nil, _ body: (inout ApplicationState) -> Void
   ) {
@@ -183,9 +231,10 @@ package final class ApplicationService: Sendable {
     defer { if let losses { self.log(losses) } }
     self.change { state in
       state.earliestNewTimer.lower(to: due)
-      // Before the new events, so that a large one is not dropped at once.
+      // Trim before adding the new events, so that a large one is not dropped at once.
       state.replicated.events.trim(to: self.limits.eventBytesMax)
-      let (before, load) = (state.replicated.progress, state.replicated.effectLoad)
+      let before = state.replicated.progress
+      let load = state.replicated.effectLoad
       let timerCount = state.replicated.timers.count
       let eventBytes: Int = state.replicated.events.byteCount
       body(&state.replicated)
@@ -204,7 +253,8 @@ package final class ApplicationService: Sendable {
         case .subscribers: after.event != before.event
         case .pausedSubscribers: hasLongBatch
         case .timerTask:
-          // A new timer can be the next one although it is not the first, if that one has failed.
+          // If earlier timers have failed or wait for the backlog of effects, a new timer can be
+          // the next to fire although it is not the earliest.
           after.timer != before.timer || after.isConfirmed != before.isConfirmed
             || hasRoomAgain
             || (!state.replicated.failingTimers.isEmpty || load >= self.limits.effectCountMax)
@@ -217,9 +267,10 @@ package final class ApplicationService: Sendable {
     }
   }
 
-  /// Takes the actions of a command.
+  /// Applies the actions of a command, or keeps them until the leader confirms them.
   ///
-  /// - Parameter isLogged: Whether they come from the log, and so need no confirmation.
+  /// - Parameter isLogged: Whether the actions come from a ``ChangeEntry``. They then need no
+  ///   confirmation, unless earlier actions are still waiting for one.
   func add(_ cause: Cause, isLogged: Bool = false) {
     self.changeReplicated(settingTimer: isLogged ? cause.earliestTimer : nil) { state in
       state.witnessedSince = state.witnessedSince ?? cause.time
@@ -231,7 +282,10 @@ package final class ApplicationService: Sendable {
     }
   }
 
-  /// Returns whether the entry has found its timer or effect.
+  /// Applies one of the library's entries about timers and side effects.
+  ///
+  /// - Returns: `false` if the entry had no effect, because its timer or side effect was not in the
+  ///   expected state. Confirmations and the starts of attempts always return `true`.
   func apply(_ entry: ApplicationEntry, at time: Timestamp) throws -> Bool {
     switch entry {
     case .confirmation(let confirmation): try self.apply(confirmation)
@@ -260,6 +314,7 @@ package final class ApplicationService: Sendable {
     return true
   }
 
+  /// Applies a confirmation, and reports if this replica's own run requested different actions.
   private func apply(_ confirmation: Confirmation) throws(ClusterError) {
     var differing = Result<String?, ClusterError>.success(nil)
     self.changeReplicated { state in
@@ -271,14 +326,16 @@ package final class ApplicationService: Sendable {
     self.mistakes.reportUndecodable(confirmation.causes.flatMap { $0.actions ?? [] })
   }
 
+  /// Records whether actions take effect only through confirmations.
   private func noteConfirming(_ isConfirming: Bool) {
     self.isConfirming.store(isConfirming, ordering: .relaxed)
     self.buffer.keepsUnlistedTimers = isConfirming && !self.canRollBack
   }
 
-  /// Applies the report of a side effect, and returns whether that was pending.
+  /// Applies the report of an attempt, and returns whether the report had any effect.
   func apply(_ report: EffectReport, isInterruption: Bool = false, at time: Timestamp) -> Bool {
-    var (wasPending, load) = (false, 0)
+    var wasPending = false
+    var load = 0
     self.changeReplicated { state in
       wasPending = state.apply(report, isInterruption: isInterruption, at: time)
       load = state.effectLoad
@@ -287,41 +344,56 @@ package final class ApplicationService: Sendable {
     return wasPending
   }
 
+  /// Throws if a stamp from the leader shows that this replica numbers its actions differently.
   func checkNumber(of stamp: Stamp) throws(ClusterError) {
     try self.state.withLock { state throws(ClusterError) in
       try state.replicated.checkNumber(of: stamp)
     }
   }
 
+  /// Removes or reschedules a timer whose command the leader has run, and returns it.
+  ///
   /// See ``ApplicationState/finishTimer(_:at:)``.
   func finishTimer(_ due: Stamp, at time: Timestamp) -> ApplicationState.Timer? {
     self.measuring { $0.replicated.finishTimer(due, at: time) }
   }
 
+  /// Fires the timer that a log entry names, and returns it; `nil` if the entry does nothing.
+  ///
   /// See ``ApplicationState/fire(_:after:at:)``.
   func fire(_ due: Stamp, at time: Timestamp) -> ApplicationState.Timer? {
     let last = LogIndex(self.lastCommand.load(ordering: .relaxed))
     return self.measuring { $0.replicated.fire(due, after: last, at: time) }
   }
 
-  /// Passes on the side effects that have changed since the last call; `nil` if all must be looked at.
+  /// Calls `body` under the lock with the side effects that have changed since the last call.
+  ///
+  /// The list is `nil` on the first call and after a snapshot was restored. The caller must then
+  /// examine all side effects.
   func followEffects(_ body: ([Stamp]?, ApplicationState) -> Void) {
     self.state.withLock { body(exchange(&$0.replicated.pending.changed, with: []), $0.replicated) }
   }
 
+  /// Stops collecting changed side effects for ``followEffects(_:)``.
   func stopFollowingEffects() { self.state.withLock { $0.replicated.pending.changed = nil } }
 
+  /// Records why a timer could not fire; the timer stays pending.
   func noteFailure(of due: Stamp, _ reason: String) {
     self.state.withLock { $0.replicated.noteFailure(of: due, reason) }
   }
 
+  /// Clears ``ApplicationState/overtaken``, so that it can track another timer.
   func forgetOvertakenTimer() { self.state.withLock { $0.replicated.overtaken = nil } }
 
+  /// Records a confirmation that was read ahead of the entries being applied.
   func foresee(_ entry: ApplicationEntry) {
     self.state.withLock { $0.replicated.foreseen.add(entry, after: $0.replicated.confirmed) }
   }
 
-  /// Lets the leader choose the next timers.
+  /// Calls `body` to choose the next timers, and starts to watch for earlier ones that are set
+  /// later.
+  ///
+  /// ``chosenTimer(_:)`` then tells whether a choice is still valid.
   func chooseTimers<Value: Sendable>(_ body: (ApplicationState) -> Value) -> Value {
     self.state.withLock { state in
       state.earliestNewTimer = nil
@@ -329,13 +401,14 @@ package final class ApplicationService: Sendable {
     }
   }
 
-  /// A timer that the leader has chosen, unless it is gone or the log has set an earlier one since.
+  /// Returns a timer that the leader has chosen, unless it is gone or an earlier one was set since.
   func chosenTimer(_ due: Stamp) -> ApplicationState.Timer? {
     self.state.withLock {
       due.time <= $0.earliestNewTimer ?? due.time ? $0.replicated.pendingTimer(due) : nil
     }
   }
 
+  /// Replaces the replicated state with that of a snapshot, and wakes all waiters.
   func restore(_ replicated: ApplicationState) {
     self.change { state in
       state.replicated = replicated
@@ -346,7 +419,7 @@ package final class ApplicationService: Sendable {
     self.mistakes.reportUndecodable(replicated.pendingActions)
   }
 
-  /// Notes this node's own leadership, or that it has none.
+  /// Records this node's leadership, or `nil` if it does not lead.
   func lead(_ leadership: LeaderID?) {
     self.change { state in
       state.leadership = state.closed == nil ? leadership : nil
@@ -354,15 +427,18 @@ package final class ApplicationService: Sendable {
     }
   }
 
+  /// Ends the ``TimerTask`` for good, and fails subscribers once they have read the buffered
+  /// events.
   func close(_ reason: String) {
     self.change { state in
-      (state.closed, state.leadership) = (state.closed ?? reason, nil)
+      state.closed = state.closed ?? reason
+      state.leadership = nil
       return Waiter.allCases
     }
     self.state.withLock { $0.timerTask }?.cancel()
   }
 
-  /// Fails present subscribers, and future ones until it is called with `nil`.
+  /// Fails current and future subscribers with this reason, until it is called with `nil`.
   func suspendSubscribers(_ reason: String?) {
     self.change { state in
       state.suspended = reason
@@ -370,12 +446,14 @@ package final class ApplicationService: Sendable {
     }
   }
 
-  /// Makes the tasks that wait for a time look at the clock again.
+  /// Wakes the timer task and the effect task, so that they read the clock again.
   package func wake() { self.change { _ in [.timerTask, .effectTask] } }
 
   // MARK: Waiting
 
-  /// Returns a promise that is kept at the next change; take it before you read the state.
+  /// Returns a promise that is fulfilled at the next change that concerns this kind of waiter.
+  ///
+  /// Take the promise before you read the state, or you may miss a change.
   func signal(for waiter: Waiter) -> Promise<Void> {
     self.state.withLock { state in
       let signal = state.signals[waiter.rawValue] ?? Promise()
@@ -384,9 +462,15 @@ package final class ApplicationService: Sendable {
     }
   }
 
+  /// Wakes one kind of waiter without changing the state.
   func wake(_ waiter: Waiter) { self.change { _ in [waiter] } }
 
-  /// Waits for the events after a position; `nil` if this replica has not reached that position.
+  /// Waits for the next batch of events after a position.
+  ///
+  /// - Returns: `nil` if this replica has not reached the position yet, and an empty array if the
+  ///   task is cancelled.
+  /// - Throws: `ClusterError` if the events are no longer kept, or the service is suspended or
+  ///   closed.
   func events(after position: EventPosition) async throws(ClusterError) -> [EncodedEvent]? {
     await self.paceSubscriber(at: position)
     var signal: Promise<Void>?
@@ -410,7 +494,9 @@ package final class ApplicationService: Sendable {
     return []
   }
 
-  /// The events after a position that are here already; none if there is a reason to deliver none.
+  /// Returns the next batch of events after a position, without waiting.
+  ///
+  /// The result is empty in all cases in which ``events(after:)`` would wait, fail or return `nil`.
   package func availableEvents(after position: EventPosition) -> [EncodedEvent] {
     self.state.withLock { state in
       guard state.suspended == nil else { return [] }
@@ -418,12 +504,13 @@ package final class ApplicationService: Sendable {
     }
   }
 
-  /// A subscriber does not wait for more events than these, since it could lose some.
+  /// The size of unread events that ends a subscriber's pause, before it risks losing any of them.
   private var longBatchBytes: Int { min(EventBuffer.batchBytesMax, self.limits.eventBytesMax / 4) }
 
-  /// Pauses while the subscribers together exceed their share of the time, so that batches grow.
+  /// Delays a subscriber while all subscribers together exceed their share of processor time.
   ///
-  /// The pause ends early, or is left out, if the subscriber has a long batch to read.
+  /// The delay makes batches larger and wake-ups rarer. It ends early, or is skipped, if the
+  /// subscriber has ``longBatchBytes`` of events to read.
   private func paceSubscriber(at position: EventPosition) async {
     guard let share = self.limits.subscriberShare else { return }
     let now: Instant = SystemClock().now()
@@ -436,7 +523,9 @@ package final class ApplicationService: Sendable {
     share.leave(turn, at: SystemClock().now())
   }
 
-  /// The leadership under which the timer task goes on; `nil` if the task must end.
+  /// Returns the leadership for the next round of the ``TimerTask``, or `nil` if the task must end.
+  ///
+  /// After `nil` the task counts as ended, so a later change can start a new one.
   func nextRound() -> LeaderID? {
     self.state.withLock { state in
       let leadership = self.hasLeaderWork(in: state) ? state.leadership : nil
@@ -447,7 +536,9 @@ package final class ApplicationService: Sendable {
     }
   }
 
-  /// Notes whether a task performs the side effects here, and returns whether one did before.
+  /// Records whether `performEffects` is running, and returns the previous value.
+  ///
+  /// The first call also ends the ``Admission/startupAllowance``.
   func setPerforming(_ isPerforming: Bool) -> Bool {
     self.admission.withLock { $0.startupAllowance = 0 }
     return self.state.withLock { exchange(&$0.isPerforming, with: isPerforming) }

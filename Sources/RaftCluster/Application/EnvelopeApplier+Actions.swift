@@ -2,32 +2,45 @@ import Raft
 import RaftCollections
 import Synchronization
 
-/// A timer whose command is applied.
+/// A timer that has fired, and whose command is being applied.
 struct FiredTimer {
   let timer: ApplicationState.Timer
+  /// The timer's key in the ``ApplicationState``, which contains the time at which it was due.
   let due: Stamp
 
+  /// The name for log output: the application's ID for the timer, or else its stamp.
   var name: String { self.timer.name ?? self.due.text }
-  /// The time at which it was due, and its ``ApplicationState/Timer/origin``.
+  /// The timer's due time, paired with its ``ApplicationState/Timer/origin``.
   var origin: Stamp { Stamp(time: self.due.time, number: self.timer.origin) }
-  /// The same with the time of the side effect that it completes, if any.
+  /// The stamp from which the IDs of the timers and side effects that the command requests derive.
   ///
-  /// After a restore an effect ends at another time, so that time must not enter the IDs of further effects. A
-  /// ``Confirmation`` has the source. In a ``ChangeEntry`` it follows from ``origin`` and ``Action/completing(effectOf:)``.
+  /// It equals ``origin``, except that a completion uses the time in the stamp of its side effect.
+  /// After a restore from a backup, the effect ends at a different time, so the due time of its
+  /// completion must not influence any ID.
+  ///
+  /// A ``Confirmation`` records this stamp. For a ``ChangeEntry``, it is computed from ``origin``
+  /// and ``Action/completing(effectOf:)``.
   var source: Stamp {
     Stamp(time: self.timer.completedEffect?.time ?? self.due.time, number: self.timer.origin)
   }
 }
 
-// Applies what commands and the leader do to timers, events and side effects.
+// Applies the changes that commands and the leader's own entries make to timers, events and side
+// effects.
 extension EnvelopeApplier {
+  /// The buffer in which the running command collects its actions; `nil` without an application.
   var actions: ActionBuffer? { self.application?.buffer }
 
+  /// Passes the actions of the command that has just been applied to the ``ApplicationService``.
+  ///
+  /// - Parameter name: Computes the name of the command, which is seldom needed.
   func finishActions(in context: ApplyContext, name: () -> String) {
     guard let application else { return }
-    let (timer, index) = (self.firedTimer.take(), context.logID.index)
+    let timer = self.firedTimer.take()
+    let index = context.logID.index
     if let timer { application.timerStopwatch.endLap(of: timer.due) }
-    // Where every replica runs the SQL, a timer that has failed sets itself again.
+    // If every replica runs the SQL, the timer is already removed when its command fails
+    // unexpectedly. Schedule a one-shot timer again, so that it is not lost.
     if let timer = timer?.timer, timer.interval == nil, application.buffer.hasUndeclaredFailure,
       application.isConfirming.load(ordering: .relaxed)
     {
@@ -37,19 +50,23 @@ extension EnvelopeApplier {
     let actions = application.takeActions(at: context, of: timer?.name, operation: name)
     if timer == nil { application.noteTimers(in: actions, of: name) }
     if !actions.isEmpty || timer != nil {
-      // A durable machine does not apply the command again after a restart.
+      // A durable state machine does not run the command again after a restart, so store its
+      // actions.
       if !actions.isEmpty { self.journal?.add(actions.bytes, of: .actions, at: index) }
       application.add(
         Cause(index: index, time: context.timestamp, timer: timer?.source, actions: actions))
     }
     application.lastCommand.store(index.rawValue, ordering: .releasing)
-    // The leader also records that commands ask for nothing, so that no later build adds to them.
+    // Wake the leader's task even if the command requested nothing. The leader confirms that too,
+    // so that a later build cannot add actions when it replays the command.
     if !exchange(&self.hasUnrecordedCommand, with: true) { application.wake(.timerTask) }
     application.noteEffects(in: actions, of: name)
   }
 
+  /// Restores from the journal the actions of a command that was applied before the restart.
   func replayActions(in context: ApplyContext) throws {
-    let (timer, index) = (self.firedTimer.take(), context.logID.index)
+    let timer = self.firedTimer.take()
+    let index = context.logID.index
     _ = self.application?.buffer.take()
     guard let bytes = self.journal?.take(of: .actions, at: index) else { return }
     try self.requireApplication().add(
@@ -58,7 +75,12 @@ extension EnvelopeApplier {
         actions: [Action](decoding: bytes)))
   }
 
-  /// Removes a timer and returns its command, if it is pending and due.
+  /// Fires the timer that an entry names, and returns its command.
+  ///
+  /// A one-shot timer is removed, and a recurring one moves to its next time.
+  ///
+  /// - Returns: `nil` if the entry does nothing, because the timer is not due, is no longer
+  ///   pending, or must wait for an earlier one.
   func fire(_ due: Stamp, at time: Timestamp) throws -> PayloadReader? {
     guard due.time <= time else { return nil }
     let application = try self.requireApplication()
@@ -69,6 +91,7 @@ extension EnvelopeApplier {
     return self.firedTimer.map { PayloadReader($0.timer.command) }
   }
 
+  /// Describes the pending timer that an envelope names, for an operator who may skip the entry.
   func timer(firedBy envelope: PayloadReader) -> EntryTimer? {
     var reader: PayloadReader = envelope
     guard let due = try? WriteEnvelope(from: &reader).timer, let application,
@@ -81,11 +104,15 @@ extension EnvelopeApplier {
       removal: timer.interval == nil ? nil : removal.bytes)
   }
 
-  /// A durable machine has decided before the start which timers fire, and has kept its actions.
+  /// The index through which confirmations have been read ahead; `nil` if no read-ahead is needed.
+  ///
+  /// A durable state machine needs none. It decided before the restart which timers fire, and its
+  /// journal has the actions.
   var previewedThrough: LogIndex? {
     self.journal == nil ? self.application?.read(\.foreseen.through) : nil
   }
 
+  /// Reads a confirmation ahead of the entries that are being applied; see ``ForeseenActions``.
   func preview(_ envelope: PayloadReader) {
     var reader = envelope
     guard WriteEnvelope.Form.application.isNext(in: reader), self.journal == nil,
@@ -94,10 +121,14 @@ extension EnvelopeApplier {
     self.application?.foresee(entry)
   }
 
-  /// Returns whether the entry has found its timer or effect.
+  /// Applies one of the library's entries about timers and side effects.
+  ///
+  /// - Returns: `false` if the entry had no effect, because its timer or side effect was not in the
+  ///   expected state.
   func apply(_ entry: ApplicationEntry, at time: Timestamp) throws -> Bool {
     self.hasUnrecordedCommand = false
-    // A later build of this machine may be an application, and needs to know this from its snapshots.
+    // This state machine is not an application, but a later build of it may be. That build must
+    // find in the snapshots how far the log is confirmed.
     if self.application == nil, case .confirmation(let confirmation) = entry,
       confirmation.causes.allSatisfy({ $0.actions == [] })
     {
@@ -109,6 +140,8 @@ extension EnvelopeApplier {
     return try self.requireApplication().apply(entry, at: time)
   }
 
+  /// Returns the application's service, or throws if the state machine is not a
+  /// ``RaftApplication``.
   func requireApplication() throws(ClusterError) -> ApplicationService {
     guard let application else { throw .noApplication }
     return application
@@ -122,11 +155,12 @@ extension ClusterError {
 }
 
 extension ApplicationService {
-  /// Ends a command, and logs what no writer may learn of.
+  /// Returns the actions that the command requested, and logs errors that may have no caller to
+  /// receive them.
   ///
   /// - Parameters:
-  ///   - timer: The name of the timer whose command it is.
-  ///   - operation: Returns the name of the command; it is called only for a failure.
+  ///   - timer: The name of the timer that ran the command; `nil` for a write.
+  ///   - operation: Returns the name of the command. It is called only if there is an error to log.
   func takeActions(at context: ApplyContext, of timer: String?, operation: () -> String?)
     -> [Action]
   {

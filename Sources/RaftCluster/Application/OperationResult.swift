@@ -160,11 +160,12 @@ extension ClusterError {
 }
 
 extension ResponseCoder<OperationResult> {
-  /// Writes and reads the bytes of the `Codable` form, without an encoder.
+  /// The coder for operation results, which produces their `Codable` form without a general
+  /// encoder.
   static var direct: Self {
     Self(
       encode: { result, writer in
-        // The encoder also states why a response cannot be encoded.
+        // If the result has no bytes, the general encoder fails too, and records the reason.
         if let bytes = try? result.bytes() { writer.encode(bytes) } else { writer.encode(result) }
         return writer.rejection == nil
       }, decode: { try OperationResult(encoded: $0.decode([UInt8].self)) })

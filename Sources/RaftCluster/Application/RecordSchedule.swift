@@ -14,7 +14,8 @@ struct RecordSchedule: Sendable {
 
     mutating func note(confirmed: LogIndex?) {
       guard let proposed, proposed.through <= confirmed ?? 0 else { return }
-      (self.since, self.proposed) = (proposed.at, nil)
+      self.since = proposed.at
+      self.proposed = nil
     }
   }
 
@@ -54,7 +55,9 @@ struct RecordSchedule: Sendable {
 }
 
 extension ApplicationService {
-  /// Returns the last applied command, and notes that a record through it is about to be proposed.
+  /// Notes that a ``Confirmation`` of all applied commands is about to be proposed.
+  ///
+  /// - Returns: The log index of the last applied command.
   func beginRecord(at now: Instant) -> LogIndex {
     let last = LogIndex(self.lastCommand.load(ordering: .acquiring))
     self.recordSchedule.noteProposed(through: last, at: now, confirmed: self.read(\.confirmed))

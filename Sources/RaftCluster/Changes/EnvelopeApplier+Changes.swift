@@ -1,9 +1,13 @@
 import Raft
 import RaftCoordination
 
-// Applies the entries in which a leader has logged changes and responses.
+// Applies the entries of a state machine whose commands run only on the leader. Such an entry
+// carries the resulting change and the responses, instead of the commands.
 extension EnvelopeApplier {
-  /// Applies an entry if it continues the chain, which every replica decides alike.
+  /// Applies a change entry, unless the entry from which it was computed is not the last one
+  /// applied.
+  ///
+  /// The decision depends only on the log, so all replicas skip the same entries.
   func apply(_ entry: ChangeEntry, in context: ApplyContext) throws {
     guard let changes else { throw ClusterError(.unsupported, "the state machine logs no changes") }
     guard entry.previous == 0 || entry.previous == self.state.lastChange else { return }
@@ -16,15 +20,21 @@ extension EnvelopeApplier {
     changes.sequencer.noteApplied(entry.number, at: context.logID)
   }
 
-  /// Stores the keys and applies the actions of the writes, and responds to those of this server.
+  /// Completes the writes of a change: stores their keys, applies their actions, and responds.
+  ///
+  /// Only the writes that began at this server get a response here.
+  ///
+  /// - Parameter last: The context of the entry that completes the change.
   private func finish(_ writes: [ChangeEntry.Write], in last: ApplyContext) throws {
     var responses = exchange(&self.state.responses, with: [])[...]
     var hasEvents = false
     defer { if hasEvents { self.announceCommit(last.logID) } }
     for (offset, write) in writes.enumerated() {
-      let (envelope, response) = (write.envelope, responses.prefix(write.responseLength))
+      let envelope = write.envelope
+      let response = responses.prefix(write.responseLength)
       responses = responses.dropFirst(write.responseLength)
-      // The entry follows one placeholder for each of its other writes.
+      // Each write has its own log index. The last write has that of this entry, and the others
+      // have those of the placeholders before it.
       let index =
         last.logID.index.rawValue
         - min(last.logID.index.rawValue, UInt64(writes.count - 1 - offset))
@@ -56,6 +66,7 @@ extension EnvelopeApplier {
     }
   }
 
+  /// Applies one write's library command or stores its key, and returns the outcome for its writer.
   private func finish(_ write: ChangeEntry.Write, with response: [UInt8], in context: ApplyContext)
     throws -> Outbox.Outcome
   {

@@ -4,32 +4,57 @@ import RaftConcurrency
 import RaftSessions
 import Synchronization
 
-/// Runs writes on the leader: it decides keys and fences, also against writes in flight, and lets the store
-/// run the commands that remain.
+/// Runs writes on the leader before they enter the log, for a state machine that logs changes.
+///
+/// With such a state machine, as on SQLite, only the leader runs a command, and the log carries the
+/// resulting change. The leader does not wait for one change to commit before it computes the next.
+/// So the applied state alone cannot say whether an idempotency key is new, a lock is held, or a
+/// timer is still pending.
+///
+/// The evaluator therefore remembers what the writes *in flight*, which have run but are not
+/// applied yet, will do to keys, locks and timers. It checks each new write against those and the
+/// applied state, lets the `ChangeStore` run the command, and collects the outcomes in a ``Batch``.
+/// The ``ChangeSequencer`` turns that batch into entries, and reports when they are proposed,
+/// applied or lost.
+///
+/// Invariant: each write is decided as if all writes before it were already applied. A write for
+/// which that cannot be known yet waits. The evaluator has no lock; only whoever holds the state
+/// machine may use it.
 final class WriteEvaluator {
-  /// The writes that share a change.
+  /// The writes that are evaluated together, and whose results form one change.
   final class Batch: @unchecked Sendable {
+    /// The jobs in the batch, which complete together.
     let group = JobGroup(isPreparatory: false)
-    /// The version of its jobs; `nil` without any.
+    /// The state machine version that the batch's jobs need; `nil` while it has no jobs.
     var version: Int?
+    /// The storage error that has aborted the batch, if any.
     var failure: StorageError?
+    /// The outcomes of the commands, in the order in which they ran.
     var writes: [ChangeEntry.Write] = []
+    /// The encoded response of each write, followed by its encoded actions.
     var responses: [UInt8] = []
-    /// These take effect after the writes, whose fences were decided without them.
+    /// The library's own commands, such as lock requests.
+    ///
+    /// They are applied after `writes`, because the fences of those were checked without them.
     var coordination: [ChangeEntry.Write] = []
+    /// The size of the jobs, their responses and their actions.
     var byteCount = 0
-    /// How many of the writes have found no room, or a failed migration, and the error for a batch of such.
-    var (unfitCount, rejection) = (0, WriteError.storageFull)
-    /// Whether a timer is left for a later batch, so that the timers after it are left too.
+    /// The number of writes that failed for lack of disk space, or because a migration fails.
+    var unfitCount = 0
+    /// The error that the jobs get if the whole batch is rejected.
+    var rejection = WriteError.storageFull
+    /// Whether a timer was deferred to a later batch; all later timers are then deferred too.
     var holdsTimers = false
-    /// Whether a timer has failed since the disks are full, which the log does not record.
+    /// Whether a timer has failed because the disks are full, which the log does not record.
     var hasUnfitTimer: Bool = false
-    /// How many of the library's commands have used up their part of the reserve.
+    /// The number of the library's commands for which the disk reserve has no space left.
     var unfitCoordinationCount: Int = 0
-    /// The evaluator's version before it.
+    /// The evaluator's version before the batch, which is restored if the batch is rejected.
     var formerVersion = 1
 
-    /// Whether nothing has happened but such rejections.
+    /// Whether everything in the batch failed for lack of space or because a migration fails.
+    ///
+    /// Such a batch is not logged, so that clients that retry cannot fill the log with failures.
     var isRejected: Bool {
       let hasRejection: Bool =
         self.unfitCount + self.unfitCoordinationCount > 0 || self.holdsTimers || self.hasUnfitTimer
@@ -38,14 +63,19 @@ final class WriteEvaluator {
     }
   }
 
-  /// What writes will do to the keys, locks and timers when their entry is applied.
+  /// What some writes in flight will do to keys, locks and timers once their entry is applied.
   private struct Additions {
+    /// The idempotency keys that the writes will store.
     var keys: [[UInt8]] = []
+    /// Whether the writes include a coordination command, which may change who holds a lock.
     var hasCoordination = false
-    /// The timers that they fire, and the IDs of those that they set or cancel.
+    /// The timers that the writes fire.
     var firedTimers: Set<Stamp> = []
+    /// The IDs of the timers that the writes set or cancel.
     var timerIDs: Set<String> = []
+    /// The recurring timers that the writes set, by ID.
     var recurrences: [String: Set<Recurrence>] = [:]
+    /// The earliest due time of the timers that the writes set.
     var earliestTimer: Timestamp?
 
     var isEmpty: Bool {
@@ -54,44 +84,51 @@ final class WriteEvaluator {
     }
   }
 
-  /// After this time a batch begins no further timer, since all writes wait for it.
+  /// How long a batch may run before it starts no further timers, since all writes wait for it.
   ///
-  /// Each batch of timers waits for its commit, so a much shorter time would lower their rate.
+  /// Each batch of timers waits for its commit, so a much shorter limit would lower their
+  /// throughput.
   private static let timerTimeMax: Duration = .milliseconds(50)
 
-  /// Is told of each command that fails at a quota; set before the node runs.
+  /// Called with the error message of each command that exceeds a quota; set before the node runs.
   var onQuota: @Sendable (String) -> Void = { _ in }
-  /// That of the log's disk; set before the node runs.
+  /// The size of the reserve on the disk of the Raft log, in bytes; set before the node runs.
   var reserveSize = 0
   private let store: any ChangeStore
   private unowned let applier: EnvelopeApplier
-  /// The keys of all writes that have run and are not applied yet.
+  /// The idempotency keys of all writes in flight, with their fingerprints and responses.
   private var keys: [[UInt8]: (fingerprint: UInt64, response: [UInt8])] = [:]
+  /// The additions of the entries that are proposed but not applied, in the order of their numbers.
   private var proposed = Deque<(number: UInt64, additions: Additions)>()
+  /// The additions of the writes that have run, but are not in a proposed entry yet.
   private var unproposed = Additions()
-  /// The time of the last command, which the next one must not precede.
+  /// The timestamp that the last command was given; no later command gets an earlier one.
   private(set) var time = Timestamp.epoch
-  /// The version of the last pending command, which is in force before the next one takes effect.
+  /// The highest state machine version of the commands so far, which also holds for the next one.
   private var version = 1
-  /// Whether the cluster takes no more data at all.
+  /// Whether the disks have no space for writes that add data.
   private var isFull = false
-  /// Whether the cluster still takes what only keeps work going; see `SpaceUse.upkeep`.
+  /// Whether the disks still have space for writes such as lock renewals; see `SpaceUse.upkeep`.
   private var takesUpkeep: Bool = true
+  /// Whether the disks have space for further idempotency keys.
   private var takesKeys = true
 
   init(_ store: any ChangeStore, _ applier: EnvelopeApplier) {
-    (self.store, self.applier) = (store, applier)
+    self.store = store
+    self.applier = applier
   }
 
-  /// Sets what the next change may cost.
+  /// Limits the disk space that the next change, and its keys, timers and side effects, may use.
   func limitChange(to room: DiskRoom) {
     self.isFull = room.forGrowth == 0
     self.takesUpkeep = room.byteCount(for: .upkeep, reserveSize: self.reserveSize) > 0
     self.store.limitChange(to: room, reserveSize: self.reserveSize)
-    // Only a snapshot with all keys, timers and effects frees the log, and a long one gets no reserve.
+    // The log can be purged only after a snapshot with all keys, timers and effects, so leave space
+    // for one. Leave a margin too, because a large snapshot cannot use the reserve.
     let snapshot = self.applier.stateSize
     let spare = room.forDeletion - snapshot - min(snapshot, self.reserveSize)
-    // A few of each are always allowed, so that neither kind can prevent all deletions.
+    // Keys, and timers with effects, each get a small allowance in any case. Otherwise one kind
+    // could use up the space and block all deletions that need the other.
     let few = self.reserveSize / 8
     self.takesKeys =
       !self.isFull || spare > 0 || self.applier.gauge.byteCount.load(ordering: .relaxed) <= few
@@ -102,7 +139,7 @@ final class WriteEvaluator {
     }
   }
 
-  /// Whether the applied keys and locks suffice to decide the job's writes.
+  /// Returns whether the job's keys and fences can be decided now, without waiting for the log.
   private func canRun(_ job: ChangeJob, at now: Timestamp) -> Bool {
     guard case .envelopes(let envelopes) = job.work else {
       guard case .commands = job.work else { return false }
@@ -113,17 +150,19 @@ final class WriteEvaluator {
       guard WriteEnvelope.readPlain(from: &reader) == nil,
         let envelope = try? WriteEnvelope(from: &reader)
       else { return true }
-      // Who holds a lock after a command in flight depends on that entry's index and time.
+      // The outcome of a lock command depends on the index and time of its entry, which are not
+      // known while it is in flight.
       let isLockInDoubt =
         self.unproposed.hasCoordination || self.proposed.contains { $0.additions.hasCoordination }
       guard envelope.fence == nil || !isLockInDoubt else { return false }
-      // The log may have an extension of the lease that is not applied yet.
+      // The lease seems to have expired since the last applied entry, but the log may contain an
+      // extension that is not applied yet.
       if let fence = envelope.fence, !self.applier.holds(fence, at: max(now, self.time)),
         self.applier.holds(fence, at: self.applier.time)
       {
         return false
       }
-      // A key can be used again only when the log's time says that it has expired.
+      // A key that has expired by the clock must also expire in the log before it is used again.
       guard let key = envelope.key, let record = self.applier.liveRecord(of: key) else {
         return true
       }
@@ -131,18 +170,22 @@ final class WriteEvaluator {
     }
   }
 
-  /// Runs the first jobs of the queue, unless they have to wait.
+  /// Runs jobs from the front of the queue, until one has to wait or does not fit the batch.
   ///
   /// - Parameters:
+  ///   - bytesMax: The size limit of the batch, which does not apply to its first job.
   ///   - first: The context of the batch's first write.
-  ///   - elapsed: How long the batch has run; `nil` during its first turn, in which it takes further jobs.
+  ///   - elapsed: Returns how long the batch has run, or `nil` until it is first interrupted to let
+  ///     entries be applied. The batch takes further jobs only while this is `nil`.
   func runJobs(
     of queue: ChangeQueue, into batch: Batch, bytesMax: Int, from first: ApplyContext,
     elapsed: () -> Duration?
   ) {
-    // Only a whole batch can be sent on to the successor of a leader whose migration fails.
+    // A leader whose migration fails redirects writers to its successor. It can do so only for a
+    // whole batch, so each job then gets its own.
     let isAlone = self.store.status.schema.obstacle != nil
-    // A long job, or a version that a member lacks, may be rejected, which must not fail other jobs.
+    // An oversized job, or one that needs a version that a member lacks, may be rejected. That must
+    // not fail other jobs, so a batch is limited in size and has only one version.
     while batch.failure == nil, batch.version == nil || !isAlone && elapsed() == nil,
       let job = queue.take(if: {
         $0.leadership == first.logID.leader && self.canRun($0, at: first.timestamp)
@@ -156,7 +199,7 @@ final class WriteEvaluator {
     }
   }
 
-  /// Runs a job, and adds it to the batch even if that throws.
+  /// Runs the writes of one job, and adds the job to the batch even if a storage error is thrown.
   private func run(
     _ job: ChangeJob, into batch: Batch, from first: ApplyContext, elapsed: () -> Duration?
   ) throws(StorageError) {
@@ -183,10 +226,12 @@ final class WriteEvaluator {
       switch envelope.body {
       case .command: break
       case .timer(let due):
-        // The leader asks again for the timers that are left out, behind the writes that wait.
+        // Skip timers once the batch has run too long. The `TimerTask` submits them again, after
+        // the writes that are waiting.
         guard batch.writes.isEmpty || elapsed() ?? .zero < Self.timerTimeMax else { continue }
         guard !batch.holdsTimers, let fired = self.fire(due) else { continue }
-        (timer, reader) = (fired, PayloadReader(fired.command))
+        timer = fired
+        reader = PayloadReader(fired.command)
       case .coordination, .leaseExtension:
         self.unproposed.hasCoordination = true
         fallthrough
@@ -201,24 +246,26 @@ final class WriteEvaluator {
         actions: buffer)
       buffer?.isEvaluating = true
       defer {
-        // What a failed command has left must not count for the next one.
+        // Discard the actions of a failed command, so that the next one does not inherit them.
         _ = buffer?.take()
         buffer?.isEvaluating = false
       }
       if let timer, let due = envelope.timer { buffer?.timer = (due.time, timer.outcome) }
-      // It leaves its room to a successor, which may be a little longer.
+      // A one-shot timer frees its space when it fires. Credit that space to its command, which may
+      // set a slightly larger timer in its place.
       let ownRoom: Int = timer.map { $0.interval == nil ? 2 * (128 + $0.command.count) : 0 } ?? 0
       if ownRoom > 0 { buffer?.room.withLock { $0.forDeletion += ownRoom } }
       var cause: CommandFailure.Cause?
       if timer != nil { self.applier.application?.timerStopwatch.beginLap() }
       let (kind, response) = try self.run(reader, in: envelope, context, failure: &cause)
       if let due = envelope.timer { self.applier.application?.timerStopwatch.endLap(of: due) }
-      // The writers try again, and find the successor that this leader is looking for.
+      // `notLeader` makes the writers retry, and so reach the server that takes over from this one.
       if cause == .migration { batch.rejection = .notLeader(nil) }
       if let due = envelope.timer, cause == .migration || cause == .space && self.isFull {
         self.unproposed.firedTimers.remove(due)
         buffer?.room.withLock { $0.forDeletion -= ownRoom }
-        // It may fit in a batch in which no earlier timer shares its room.
+        // A timer that shared the space with earlier timers may fit in a batch of its own, so defer
+        // it instead of failing it.
         if cause == .migration || batch.writes.last?.envelope.timer != nil {
           batch.holdsTimers = true
         } else {
@@ -238,9 +285,11 @@ final class WriteEvaluator {
     }
   }
 
-  /// Returns a timer if it is due, and no write in flight fires, replaces, cancels or precedes it.
+  /// Marks a timer as fired and returns it, if it may fire now.
   ///
-  /// Otherwise the leader asks again if the timer outlasts those writes.
+  /// It may fire if it is due and pending, and no write in flight fires, replaces or cancels it, or
+  /// sets an earlier timer. If it is still pending after those writes, the ``TimerTask`` submits it
+  /// again.
   private func fire(_ due: Stamp) -> ApplicationState.Timer? {
     guard due.time <= self.time, let timer = self.applier.application?.chosenTimer(due)
     else { return nil }
@@ -258,7 +307,8 @@ final class WriteEvaluator {
     return timer
   }
 
-  /// Returns the encoded actions of the command that has just run.
+  /// Returns the encoded actions of the command that has just run, and notes their effect on
+  /// timers.
   private func takeActions(
     _ command: PayloadReader, _ context: ApplyContext, of timer: ApplicationState.Timer?,
     _ envelope: WriteEnvelope
@@ -284,6 +334,11 @@ final class WriteEvaluator {
     return actions.bytes
   }
 
+  /// Checks a write's key, fence and limits, and runs its command if they allow that.
+  ///
+  /// - Parameter cause: Is set if the write fails in a way that the application did not intend,
+  ///   such as for lack of space.
+  /// - Returns: What became of the write, and its encoded response or error.
   private func run(
     _ command: PayloadReader, in envelope: WriteEnvelope, _ context: ApplyContext,
     failure cause: inout CommandFailure.Cause?
@@ -310,7 +365,8 @@ final class WriteEvaluator {
       return failure(
         ClusterError(.storageFull, "the disks have no room for more keys until older ones expire"))
     }
-    // Only this server knows which commands add effects or timers, and it has checked its own writes.
+    // Only the leader runs commands, so only it learns which of them add effects or timers. It has
+    // already checked its own writes, and checks those of other servers here.
     if envelope.origin != 0, envelope.origin != self.applier.outbox.origin,
       let application = self.applier.application,
       let error = application.rejection(
@@ -332,7 +388,8 @@ final class WriteEvaluator {
       if cause == .quota { self.onQuota(unmeant.message) }
       let kind: ClusterError.Kind? =
         cause == .space ? .storageFull : cause == .migration ? .unavailable : nil
-      // A timer stays pending, and a key stays free. A writer at the node itself has neither.
+      // Marking the write as failed keeps its timer pending and its key unused. A direct write to
+      // the node, whose origin is 0, has neither, and gets the state machine's response.
       if envelope.timer != nil || kind != nil && envelope.origin != 0 {
         return failure(ClusterError(kind ?? .invalid, "\(unmeant.message.prefix(300))"))
       }
@@ -344,7 +401,12 @@ final class WriteEvaluator {
     return (unmeant?.cause == .resources ? .repeated : .ran, response)
   }
 
-  /// A command that ends the leader is in no entry, and would end each further one.
+  /// Runs a command under the `ApplyMarker`, and rejects one that has repeatedly crashed this
+  /// server.
+  ///
+  /// A command that crashes the leader never reaches the log, so there is no entry that an operator
+  /// could skip. Its retries would crash each new leader in turn. Timers are not rejected here,
+  /// because the ``TimerTask`` has checked them.
   private func runMarked(_ command: PayloadReader, of timer: Stamp?, _ context: ApplyContext) throws
     -> [UInt8]
   {
@@ -360,25 +422,28 @@ final class WriteEvaluator {
     }
   }
 
-  /// Notes the number of the entry that has the writes since the last call.
+  /// Notes that the writes evaluated since the last call are proposed in the entry with this
+  /// number.
   func noteProposed(as number: UInt64) {
     let additions = exchange(&self.unproposed, with: Additions())
     if !additions.isEmpty { self.proposed.append((number, additions)) }
   }
 
-  /// Forgets a batch that has only been rejected.
+  /// Undoes the bookkeeping for a batch that was rejected as a whole, and will not be logged.
   func forget(_ batch: Batch) {
     self.version = batch.formerVersion
     self.unproposed.hasCoordination = false
   }
 
-  /// Forgets the writes that will not be proposed.
+  /// Forgets the writes that have run but are not proposed, because their change was discarded.
   func forgetUnproposed() {
     self.version = 1
     for key in exchange(&self.unproposed, with: Additions()).keys { self.keys[key] = nil }
   }
 
-  /// Forgets the writes of the entries up to this number; all writes, if it is the highest.
+  /// Forgets the writes of the entries through this number, which are applied or lost.
+  ///
+  /// `UInt64.max` forgets all writes, including those that are not proposed yet.
   func forget(through number: UInt64) {
     if number == .max { self.forgetUnproposed() }
     while let first = self.proposed.first, first.number <= number {
@@ -387,6 +452,7 @@ final class WriteEvaluator {
   }
 }
 
+/// The error for a command that is not run, because it has repeatedly crashed this server.
 private struct FatalCommand: Error, CustomStringConvertible {
   let name: String?
 

@@ -1,10 +1,12 @@
 import Raft
 import RaftCoordination
 
-// Says which entries a cluster with full disks still takes.
+// Classifies the library's entries by how much of the disk reserve they may use. That decides which
+// of them a cluster with full disks still accepts.
 extension EnvelopeApplier {
+  /// Reads an envelope and returns its use of disk space, or `nil` if the command after it decides.
   func spaceUse(of envelope: inout PayloadReader) -> SpaceUse? {
-    // The room for a change was checked while its commands ran.
+    // The leader has already checked the space for a change, while it ran the commands.
     guard !ChangeEntry.isNext(in: envelope) else { return .deletion }
     guard let decoded = try? WriteEnvelope(from: &envelope) else { return .growth }
     return decoded.spaceUse
@@ -12,11 +14,12 @@ extension EnvelopeApplier {
 }
 
 extension WriteEnvelope {
-  /// `nil` if that depends on the machine's command, which follows the envelope.
+  /// The entry's use of disk space; `nil` if the state machine's command after the envelope
+  /// decides.
   var spaceUse: SpaceUse? {
     switch self.body {
     case .command: return nil
-    // The `TimerTask` has checked the timer's command.
+    // The `TimerTask` has already checked that the timer's command may use the space.
     case .timer, .report: return .deletion
     case .application(let entry): return entry.spaceUse
     case .coordination(let command), .leaseExtension(let command): return command.spaceUse
@@ -25,11 +28,14 @@ extension WriteEnvelope {
 }
 
 extension ApplicationEntry {
-  /// No timer fires, and no cancellation takes effect, without a confirmation.
+  /// The entry's use of disk space.
+  ///
+  /// Confirmations count as deletions, because no timer can fire and no cancellation can take
+  /// effect without one.
   fileprivate var spaceUse: SpaceUse {
     switch self {
     case .confirmation, .part, .removal, .unattempted: .deletion
-    // There are no more of these than of attempts, and they can end their effects.
+    // Each attempt has a bounded number of reports, and a report can remove its effect.
     case .success, .failure, .interruption: .deletion
     case .attempt, .retry: .upkeep
     }
@@ -37,6 +43,7 @@ extension ApplicationEntry {
 }
 
 extension Coordination.Command {
+  /// The command's use of disk space; only a transaction that sets a value counts as growth.
   fileprivate var spaceUse: SpaceUse {
     guard case .commit(let transaction) = self else { return .upkeep }
     return transaction.changes.allSatisfy { $0.value == nil } ? .deletion : .growth

@@ -2,44 +2,80 @@ import Raft
 import RaftCoordination
 import Synchronization
 
-/// Applies envelopes to the ``ServiceState``, and returns the results to this server's writers.
+/// Applies the library's part of each log entry, and returns results to this server's writers.
+///
+/// Idempotency keys, locks and timers must be replicated, but the application's state machine knows
+/// nothing of them. Entries therefore carry a ``WriteEnvelope`` before the command, and this type
+/// keeps the corresponding ``ServiceState`` beside the state machine.
+///
+/// The node calls `open` for each envelope. That either handles the entry completely, as for a lock
+/// command or a repeated key, or lets the state machine apply the command. In the second case,
+/// `finishActions` collects the timers, events and side effects that the command requested, and
+/// `finish` stores its response under its key. If the write began at this server, its result goes
+/// to the ``Outbox``, where the writer waits.
+///
+/// Invariant: whether a command is applied depends only on the log, so every replica decides alike.
+/// The applier has no lock. Like the state machine, its mutable state belongs to whoever holds the
+/// `MachineHolder`, and entries arrive one at a time in log order.
 final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
+  /// Checks that the caller has exclusive access to the state machine, and thus to this applier.
   let holder: MachineHolder
+  /// The replicated locks and idempotency keys.
   @exclusivity(unchecked) var state = ServiceState()
+  /// The size of the key table, which any thread may read.
   let gauge = KeyService.Gauge()
+  /// Wakes the tasks that wait for a change of the locks or the shared configuration.
   let signals = CoordinationSignals()
-  /// Called when the first key is stored, also after a time without any; set before the node runs.
+  /// Called whenever the key table stops being empty; set before the node runs.
   var onKeys: @Sendable () -> Void = {}
-  /// Called for an entry that subscribers or waiters at followers need; set before the node runs.
+  /// Asks the leader to send its commit position at once; set before the node runs.
+  ///
+  /// It is called for entries that event subscribers or lock waiters at followers are waiting for.
   var announceCommit: @Sendable (LogID) -> Void = { _ in }
+  /// Holds the writes that began at this server until their results arrive.
   let outbox: Outbox
-  /// `nil` unless the machine is a ``RaftApplication``.
+  /// The timers, events and side effects; `nil` unless the state machine is a ``RaftApplication``.
   let application: ApplicationService?
-  /// The timer whose command the machine is applying.
+  /// The timer whose command the state machine is applying; `nil` for any other command.
   @exclusivity(unchecked) var firedTimer: FiredTimer?
-  /// Whether the leader's task has been told of a command since the last ``ApplicationEntry``.
+  /// Whether a command has been applied since the last ``ApplicationEntry``.
+  ///
+  /// Only the first such command needs to wake the ``TimerTask``.
   @exclusivity(unchecked) var hasUnrecordedCommand = false
+  /// Records which command is running, so that a restart can tell whether it crashed the process.
   var marker: ApplyMarker?
-  /// Set before the node runs, if the machine has changes.
+  /// The store and the sequencer of a state machine whose commands run only on the leader.
+  ///
+  /// It is set before the node runs, and is `nil` for other state machines.
   var changes: (store: any ChangeStore, sequencer: ChangeSequencer)?
-  /// Returns the bytes of a response, or else the response itself if it stays in memory.
+  /// Encodes a response for the key table.
+  ///
+  /// An error without an encoding is returned as `value` instead, and is kept only in memory.
   private let encode: (any Sendable) -> (bytes: [UInt8], value: (any Sendable)?)
-  /// The envelope whose command the machine is applying.
+  /// The envelope of the command that is being applied, if `finish` must handle its response.
   private var current: (envelope: WriteEnvelope, context: ApplyContext)?
-  /// Its serial instead, if it is this server's and has no other parts.
+  /// The serial number of the command that is being applied, if it is a plain write of this server.
+  ///
+  /// A plain write has neither key nor fence. This fast path takes the place of `current`.
   @exclusivity(unchecked) private var plain: UInt64?
+  /// Persists responses and actions for a durable state machine; `nil` for one in memory.
+  ///
+  /// A durable state machine does not run its commands again after a restart, so their responses
+  /// and actions cannot be computed again.
   private(set) var journal: ResponseJournal?
-  /// The time of the last applied envelope.
+  /// The timestamp of the last envelope that was opened.
   @exclusivity(unchecked) private(set) var time = Timestamp.epoch
 
-  /// Takes the place of the hash of a command that an operator has skipped.
+  /// The fingerprint that is stored under the key of a command that an operator has skipped.
   private static let skipped: UInt64 = 0
 
   init(
     _ outbox: Outbox, application: ApplicationService?, holder: MachineHolder,
     encode: @escaping (any Sendable) -> ([UInt8], (any Sendable)?)
   ) {
-    (self.outbox, self.application, self.encode) = (outbox, application, encode)
+    self.outbox = outbox
+    self.application = application
+    self.encode = encode
     self.holder = holder
     self.state.keys.holder = holder
   }
@@ -50,7 +86,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     return self.state.coordination
   }
 
-  /// Publishes the size of the table of keys.
+  /// Publishes the size of the key table in ``gauge``, and calls ``onKeys`` if it was empty before.
   func measureKeys() {
     self.holder.check()
     let keys = self.state.keys
@@ -61,15 +97,22 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     if wasEmpty, keys.count > 0 { self.onKeys() }
   }
 
+  /// Allows keys and locks if the state machine is in memory, and so is restored together with
+  /// them.
   func machineRecovered(isInMemory: Bool) {
     if isInMemory { self.outbox.allowState() }
   }
 
+  /// Allows keys and locks for a durable state machine, whose responses go into the journal.
   func keepResponses(in journal: ResponseJournal) {
     self.journal = journal
     self.outbox.allowState()
   }
 
+  /// Reads an envelope, and decides whether the state machine applies the command in it.
+  ///
+  /// It first removes expired keys. Unless the result is `skip`, `payload` holds the command on
+  /// return. For a timer's entry, that is the command that was stored with the timer.
   func open(_ payload: inout PayloadReader, in context: ApplyContext) throws -> EnvelopeAction {
     self.holder.check()
     self.time = context.timestamp
@@ -85,6 +128,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     return try self.openParts(&payload, in: context)
   }
 
+  /// Opens any envelope but a plain one; it is not inlined, to keep the plain path short.
   @inline(never)
   private func openParts(_ payload: inout PayloadReader, in context: ApplyContext) throws
     -> EnvelopeAction
@@ -109,6 +153,10 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     return .applyAndFinish
   }
 
+  /// Returns the outcome of a write that must not reach the state machine, or `nil` if it must.
+  ///
+  /// Such writes are the library's own commands, repetitions of an idempotency key, and writes that
+  /// are rejected because of the key limit or a lost lock.
   private func outcomeWithoutMachine(of envelope: WriteEnvelope, in context: ApplyContext)
     throws -> Outbox.Outcome?
   {
@@ -125,7 +173,9 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     return self.rejection(of: envelope, at: context.timestamp).map { .failed($0) }
   }
 
-  /// Applies a command of the library; `nil` for an envelope whose command is the machine's.
+  /// Applies one of the library's own commands, such as a lock request, and returns its outcome.
+  ///
+  /// - Returns: `nil` if the envelope holds a command for the state machine, or fires a timer.
   func applyLibraryCommand(_ envelope: WriteEnvelope, in context: ApplyContext) throws
     -> Outbox.Outcome?
   {
@@ -133,7 +183,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     case .command, .timer: return nil
     case .report(let report):
       let application = try self.requireApplication()
-      // A writer can name any effect.
+      // Only the leader's own reports, which have no origin, are checked. A writer, such as an
+      // operator, may name an effect that does not exist.
       if envelope.origin == 0 { try application.checkNumber(of: report.effect) }
       return .applied(application.apply(report, at: context.timestamp))
     case .application(let entry):
@@ -150,12 +201,17 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     }
   }
 
-  /// The record of a key that has not expired by the time of the last applied envelope.
+  /// Returns the stored record of a key, unless it had expired when the last envelope was opened.
   func liveRecord(of key: WriteEnvelope.Key) -> KeyTable.Record? {
     self.state.keys.record(of: key.text, at: self.time)
   }
 
-  /// Why a write whose key is new, or that has none, must not take effect after the pending keys.
+  /// Returns the error for a write that would exceed the key limit or has lost its lock, or `nil`.
+  ///
+  /// Call it only for a write that has a new key, or none.
+  ///
+  /// - Parameter pendingKeys: The number of keys of earlier writes that the leader has run, but
+  ///   that are not in the key table yet.
   func rejection(of envelope: WriteEnvelope, at time: Timestamp, pendingKeys: Int = 0)
     -> ClusterError?
   {
@@ -168,10 +224,12 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     return ClusterError(.lockLost, "the lock '\(fence.name)' is no longer held")
   }
 
+  /// Returns whether the grant with the fence's token still holds its lock at the given time.
   func holds(_ fence: WriteEnvelope.Fence, at time: Timestamp) -> Bool {
     self.coordination.holders(of: fence.name, at: time).contains { $0.token == fence.token }
   }
 
+  /// Stores the response of the applied command under its key, and passes it to a local writer.
   func finish(with response: any Sendable) {
     self.holder.check()
     if let serial = self.plain.take() {
@@ -187,6 +245,9 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.outbox.complete(envelope.serial, with: .applied(response))
   }
 
+  /// Restores the key of a command that a durable state machine had applied before the restart.
+  ///
+  /// The response comes from the journal, because the command does not run again.
   func finishReplay() {
     self.plain = nil
     guard let (envelope, context) = self.current.take(), let key = envelope.key else { return }
@@ -194,11 +255,12 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.keep(bytes ?? [], nil, for: key, in: context)
   }
 
+  /// Fails the write whose command an operator has skipped, and marks its key as skipped.
   func finishSkipped() {
     if self.firedTimer.take() != nil { self.actions?.timer = nil }
     if let serial = self.plain.take() { self.outbox.complete(serial, with: .failed(.skipped)) }
     guard let (envelope, context) = self.current.take() else { return }
-    // A retry must not end the servers again.
+    // The command has crashed the servers, so a retry with this key must fail without running it.
     if let key = envelope.key {
       self.keep(
         [], nil, for: .init(text: key.text, fingerprint: Self.skipped, lifetime: key.lifetime),
@@ -208,6 +270,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.outbox.complete(envelope.serial, with: .failed(.skipped))
   }
 
+  /// Returns the command that an envelope carries or whose timer it names, without applying
+  /// anything.
   func command(in envelope: PayloadReader) -> PayloadReader? {
     var reader = envelope
     switch try? WriteEnvelope(from: &reader).body {
@@ -218,13 +282,20 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     }
   }
 
+  /// Returns whether the envelope fires a timer; any thread may call it.
   func isTimer(_ envelope: PayloadReader) -> Bool { WriteEnvelope.Form.timer.isNext(in: envelope) }
 
+  /// The approximate size of the keys, timers, events and side effects in a snapshot, in bytes.
   var stateSize: Int {
     self.gauge.byteCount.load(ordering: .relaxed)
       + (self.application?.byteCount.load(ordering: .relaxed) ?? 0)
   }
 
+  /// Stores a response under an idempotency key until the key's lifetime ends.
+  ///
+  /// - Parameters:
+  ///   - response: The encoded response.
+  ///   - value: The response itself, if it has no encoding and is kept only in memory.
   func keep(
     _ response: [UInt8], _ value: (any Sendable)?, for key: WriteEnvelope.Key,
     in context: ApplyContext
@@ -238,12 +309,17 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.measureKeys()
   }
 
+  /// Notes that all entries of earlier leaderships have been applied.
   func reach(_ leadership: LeaderID) {
     self.holder.check()
     self.outbox.advanceLeadership(leadership)
     self.changes?.sequencer.reach(leadership)
   }
 
+  /// Returns the content of a snapshot: the library's state, followed by that of the state machine.
+  ///
+  /// The library's state is left out if the log does not allow envelopes yet, and there is no
+  /// ``ApplicationState`` to store.
   func freeze(before machine: any FrozenState, hasEnvelopes: Bool) -> any FrozenState {
     self.holder.check()
     var state = self.state
@@ -254,13 +330,18 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     return ServiceState.Frozen(state: state, machine: machine)
   }
 
+  /// Replaces the library's state with that in a snapshot, and returns the state machine's part.
+  ///
+  /// - Throws: `ApplyPause` if the snapshot has timers, events or side effects, but the state
+  ///   machine is not a ``RaftApplication``; any error of reading the snapshot.
   func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader) async throws
     -> any SnapshotReader
   {
     self.holder.check()
     self.outbox.skipEntries(through: snapshot.lastLogID.leader)
     self.changes?.sequencer.reach(nil)
-    (self.state, self.hasUnrecordedCommand) = (ServiceState(), false)
+    self.state = ServiceState()
+    self.hasUnrecordedCommand = false
     let (state, rest) = try await ServiceState.read(from: snapshot, content)
     guard state.application?.isUnused != false || self.application != nil else {
       throw ApplyPause(at: snapshot.lastLogID.index, reason: ClusterError.noApplication.message)
@@ -280,6 +361,7 @@ extension ClusterError {
   fileprivate static let skipped = ClusterError(
     .invalid, "the command has ended the servers, and an operator has skipped it")
 
+  /// The error for a new key when the key table is full; `nil` stands for the default limit.
   fileprivate static func tooManyKeys(_ keysMax: Int?) -> ClusterError {
     ClusterError(
       .overloaded,

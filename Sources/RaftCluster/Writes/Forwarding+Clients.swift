@@ -112,16 +112,16 @@ extension Forwarding {
 }
 
 extension ResponseCoder {
-  /// The part of the type that has no encoding, unless that is only an error.
+  /// The component of the response type that has no encoding; `nil` if there is none but an error.
   package var uncodableSuccess: Any.Type? { self.keepsErrors ? nil : self.uncodable }
 
-  /// `nil` if the value has no encoding.
+  /// Returns the encoding of a value, or `nil` if it has none.
   package func bytes(of value: Value) -> [UInt8]? {
     var writer = PayloadWriter()
     return self.encode(value, &writer) && writer.rejection == nil ? writer.bytes : nil
   }
 
-  /// `nil` if the bytes are those of no value.
+  /// Returns the value that the bytes encode, or `nil` if they are not a valid encoding.
   package func value(in bytes: [UInt8]) -> Value? {
     var reader = PayloadReader(bytes)
     do { return try self.decode(&reader) } catch { return nil }

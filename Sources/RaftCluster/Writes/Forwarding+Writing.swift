@@ -142,7 +142,7 @@ extension Forwarding {
     return error
   }
 
-  /// Checks a command, and encodes it behind its envelope.
+  /// Checks a command, and encodes it after its envelope.
   ///
   /// It is not inlined, so that a waiting writer does not keep its variables.
   ///
@@ -195,7 +195,7 @@ extension Forwarding {
     return writer
   }
 
-  /// Encodes commands behind copies of an envelope.
+  /// Encodes commands, each after its own copy of an envelope.
   private func encode(
     _ count: Int, in envelope: consuming WriteEnvelope, version: Int,
     command: (inout PayloadWriter, Int) -> Void
@@ -214,6 +214,10 @@ extension Forwarding {
 }
 
 extension ResponseCoder {
+  /// Returns the response in the outcome of a single write.
+  ///
+  /// - Throws: The write's error, or `responseDiscarded` if the command ran but its response is not
+  ///   available.
   func response(in outcome: Outbox.Outcome) throws(ClusterError) -> Value {
     switch outcome {
     case .failed(let error): throw error
@@ -229,17 +233,19 @@ extension ResponseCoder {
       .responseDiscarded, "the command has run, but its response or error was not kept")
   }
 
+  /// Returns the responses in the outcome of a call with one or more commands.
   func responses(in outcome: Outbox.Outcome) throws(ClusterError) -> [Value] {
     guard case .several(let outcomes) = outcome else { return [try self.response(in: outcome)] }
     for case .failed(let error) in outcomes where !error.mayHaveTakenEffect { throw error.inPart }
-    // A closure would look up this generic type for each response.
+    // This is a loop because a closure would look up the generic type's metadata for each response.
     var responses: [Value] = []
     responses.reserveCapacity(outcomes.count)
     for outcome in outcomes { responses.append(try self.response(in: outcome)) }
     return responses
   }
 
-  /// Casts a response; comparing the types first saves the runtime's general cast.
+  /// Casts a response to `Value`, and avoids the runtime's slow general cast if the types are
+  /// equal.
   static func cast<Given>(_ response: Given) -> Value? {
     Given.self == Value.self ? .some(unsafeBitCast(response, to: Value.self)) : response as? Value
   }

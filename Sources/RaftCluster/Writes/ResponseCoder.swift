@@ -1,19 +1,32 @@
 package import Raft
 
-/// Stores the responses of one type for retries; FORMATS.md has the layout.
+/// Encodes and decodes the responses of a state machine, for retries and for remote callers.
 ///
-/// Beside `Codable` values and `Void`, it takes results, optionals and arrays of what it takes.
+/// A retry with an idempotency key must get the first response, even at another server or after a
+/// restart, so responses are stored as bytes. But a state machine's response type need not be
+/// `Codable`.
+///
+/// ``make()`` therefore inspects the type at run time, and composes a coder for it. It supports
+/// `Codable` types and `Void`, and any `Result`, `Optional` or `Array` of supported types. For any
+/// other type it still returns a coder, which encodes nothing and names the type in ``uncodable``.
+/// So the write itself succeeds, and only a caller that needs the stored response gets an error.
+///
+/// The bytes are stored in snapshots, so their layout must not change; FORMATS.md describes it.
 package struct ResponseCoder<Value>: @unchecked Sendable {
-  /// Returns `false` for a value that has no encoding.
+  /// Appends a value to the writer, and returns `false` if the value has no encoding.
   var encode: (Value, inout PayloadWriter) -> Bool = { _, _ in false }
+  /// Reads a value, and returns `nil` or throws if the bytes do not encode one.
   var decode: (inout PayloadReader) throws -> Value? = { _ in nil }
-  /// The part of the type that has no encoding.
+  /// The component of the response type that has no encoding; `nil` if every value can be encoded.
   var uncodable: Any.Type?
-  /// Whether only errors have none; they are small enough to stay in memory as they are.
+  /// True if only the error type of a `Result` can lack an encoding.
+  ///
+  /// Such errors are small, so they are kept in memory unencoded.
   var keepsErrors = false
-  /// Returns `false` for a value that only stands in for a response which this replica lacks.
+  /// Returns `false` for a placeholder that stands for a response which this replica does not have.
   var isKnown: (Value) -> Bool = { _ in true }
 
+  /// Returns the coder for `Value`, chosen by inspecting the type at run time.
   static func make() -> Self {
     if let coder = ResponseCoder<OperationResult>.direct as? Self { return coder }
     if let type = Value.self as? any Codable.Type, let coder = Self.coder(of: type) { return coder }
@@ -23,6 +36,7 @@ package struct ResponseCoder<Value>: @unchecked Sendable {
     return void as? Self ?? Self(uncodable: Value.self)
   }
 
+  /// Returns the coder for a `Codable` type, or `nil` unless that type is `Value`.
   private static func coder<Same: Codable>(of _: Same.Type) -> Self? {
     ResponseCoder<Same>(
       encode: { value, writer in
@@ -32,13 +46,14 @@ package struct ResponseCoder<Value>: @unchecked Sendable {
   }
 }
 
-/// A machine that may store its responses in another form than that of their type.
+/// A state machine that can provide its own encoding for its responses.
 package protocol ResponseCoding {
-  /// A ``ResponseCoder`` of the responses; `nil` for the usual one.
+  /// The ``ResponseCoder`` for the responses; `nil` to derive one from their type.
   static var responseCoder: Any? { get }
 }
 
 extension ResponseCoder {
+  /// Creates a coder from a state machine's own functions; see ``ResponseCoding``.
   package init(
     encoding: @escaping (Value, inout PayloadWriter) -> Bool,
     decoding: @escaping (inout PayloadReader) throws -> Value?, isKnown: @escaping (Value) -> Bool
@@ -46,17 +61,19 @@ extension ResponseCoder {
     self.init(encode: encoding, decode: decoding, isKnown: isKnown)
   }
 
-  /// Begins the bytes of a `Result` that is a success.
+  /// The first byte of an encoded `Result` that is a success.
   static var successTag: UInt8 { 3 }
-  /// Begins the bytes of a `Result` that is a failure.
+  /// The first byte of an encoded `Result` that is a failure.
   package static var failureTag: UInt8 { 4 }
 
+  /// Returns the state machine's own coder if it has one, and otherwise the coder for `Value`.
   static func make(for machine: Any.Type) -> Self {
     (machine as? any ResponseCoding.Type)?.responseCoder as? Self ?? Self.make()
   }
 }
 
 extension PayloadWriter {
+  /// Writes a tag and returns `true`, so that calls can be chained with `&&`.
   fileprivate mutating func write(tag: UInt8) -> Bool {
     self.write(tag)
     return true
@@ -67,7 +84,7 @@ extension PayloadReader {
   fileprivate mutating func readTag() throws -> UInt8 { try self.read() }
 }
 
-/// A type that is stored by its parts if it is not `Codable`.
+/// A container type that is encoded element by element if it is not `Codable` as a whole.
 private protocol ComposedResponse {
   /// The ``ResponseCoder`` of the type.
   static var coder: Any { get }
@@ -75,7 +92,8 @@ private protocol ComposedResponse {
 
 extension Result: ComposedResponse {
   fileprivate static var coder: Any {
-    let (success, failure) = (ResponseCoder<Success>.make(), ResponseCoder<Failure>.make())
+    let success = ResponseCoder<Success>.make()
+    let failure = ResponseCoder<Failure>.make()
     return ResponseCoder<Self>(
       encode: { result, writer in
         switch result {
