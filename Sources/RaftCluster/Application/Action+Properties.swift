@@ -1,7 +1,7 @@
 import Raft
 
 extension Action {
-  /// What a replica needs in order to read it.
+  /// The feature that a replica must support in order to decode this action.
   var feature: PeerVersions.Feature {
     switch self {
     case .schedule, .cancel, .publish, .perform: .actions
@@ -11,7 +11,7 @@ extension Action {
     }
   }
 
-  /// Whether it creates a timer or a side effect, whose ID comes from the ``Cause/source``.
+  /// Whether the action creates a timer or a side effect, whose ID derives from ``Cause/source``.
   var getsID: Bool {
     switch self {
     case .schedule, .recur, .perform, .request: true
@@ -19,7 +19,10 @@ extension Action {
     }
   }
 
-  /// The ID of the timer that it sets or removes; the completion of a side effect with a name is such a timer.
+  /// The ID of the timer that the action replaces or removes unconditionally, if any.
+  ///
+  /// The completion of a named side effect counts as such a timer. For a recurring timer, see
+  /// ``recurrence``.
   var timerID: String? {
     switch self {
     case .schedule(_, _, let id): id
@@ -30,16 +33,19 @@ extension Action {
     }
   }
 
-  /// The recurring timer that it sets, unless a pending one already has that rhythm.
+  /// The schedule of the recurring timer that the action sets; `nil` for other actions.
   var recurrence: Recurrence? {
     guard case .recur(_, let first, let interval, let inPhase, let id) = self else { return nil }
     return Recurrence(
       id: id, interval: interval, phase: inPhase ? first.nanoseconds % interval : nil)
   }
 
+  /// Returns the ID of the timer that completes the side effect with this name.
+  ///
+  /// The leading NUL character keeps it apart from the IDs that applications choose.
   static func timerID(ofEffect name: String) -> String { "\0" + name }
 
-  /// How much of the backlog it takes.
+  /// How much the action adds to the backlog of side effects; see ``ApplicationState/loadUnit``.
   var effectLoad: Int {
     switch self {
     case .perform(let bytes): ApplicationState.load(of: bytes, nil)
@@ -50,16 +56,19 @@ extension Action {
   }
 }
 
-/// The rhythm that an action asks of the recurring timer with an ID.
+/// The schedule that an action requests for the recurring timer with a given ID.
 struct Recurrence: Hashable, Sendable {
   let id: String
+  /// The interval in nanoseconds.
   let interval: UInt64
-  /// `nil` if any will do.
+  /// The required due time modulo the interval, in nanoseconds; `nil` if any phase is acceptable.
   let phase: UInt64?
 
-  /// Whether a pending timer with this ID loses its time.
+  /// Returns whether the pending timer with this ID has a different schedule, and must be replaced.
   ///
-  /// Otherwise it may fire meanwhile, since an application that sets it with each write would starve it.
+  /// A timer with a matching schedule keeps its due time, and may fire while the action is
+  /// unconfirmed. Otherwise an application that sets the timer with every write would keep it from
+  /// ever firing.
   func replaces(_ timer: ApplicationState.Timer, at due: Stamp) -> Bool {
     timer.interval != self.interval
       || self.phase.map { $0 != due.time.nanoseconds % self.interval } == true

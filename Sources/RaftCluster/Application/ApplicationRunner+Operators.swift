@@ -5,45 +5,51 @@ import Synchronization
 
 /// A timer that has not fired yet.
 public struct PendingTimer: Hashable, Sendable {
-  /// The ID that its operation has given it.
+  /// The ID that the operation gave the timer; `nil` if it has none.
   public let id: String?
-  /// When it fires next.
+  /// When the timer fires next.
   public let due: Timestamp
-  /// `nil` unless it recurs.
+  /// The interval of a recurring timer; `nil` for a timer that fires once.
   public let interval: Duration?
 }
 
 extension SideEffect {
+  /// The last failure as operators see it; `nil` if the effect has neither failed nor been given
+  /// up.
   var shownFailure: String? {
     self.failures > 0 || !self.lastFailure.isEmpty && self.phase != .tried ? self.lastFailure : nil
   }
+  /// The time of the next retry as operators see it; `nil` unless the effect waits for one.
   var shownNextAttempt: Timestamp? {
     self.failures > 0 && self.phase == .tried ? self.nextAttempt : nil
   }
 }
 
-/// The next pending timers, for operators.
+/// The earliest pending timers of one or more replicas, as a response to an operator.
 package struct TimerList: Hashable, Sendable, Codable {
   package struct Timer: Hashable, Sendable, Codable {
+    /// The timer's stamp as text, prefixed with its group if the list covers several groups.
     package let id: String
-    /// The beginning of the ID that the application has given it.
+    /// The application's ID for the timer, truncated to 256 Unicode scalars.
     package let name: String?
     package let due: Timestamp
-    /// The beginning of its command, as text.
+    /// The timer's command as text, truncated.
     package let command: String
-    /// How often it has failed, as far as this server knows, and why; `nil` if it has not.
+    /// How often the timer has failed as far as this server knows; `nil` if it has not.
     package let failureCount: Int?
+    /// The reason for the last failure; `nil` if there was none.
     package let lastFailure: String?
-    /// In nanoseconds; `nil` unless it recurs.
+    /// The interval in nanoseconds; `nil` unless the timer recurs.
     package var interval: UInt64?
   }
 
   package let timers: [Timer]
-  /// How many are pending, listed or not.
+  /// The number of all pending timers, including those that are not listed.
   package let count: Int
-  /// `nil` from release 0.5.0.
+  /// The number of pending timers that have failed; `nil` in a response from release 0.5.0.
   package let failingCount: Int?
 
+  /// Lists the `limit` earliest timers of these replicas.
   package init(of applications: [ApplicationService], limit: Int) {
     let counts = applications.map(\.counts)
     self.count = counts.reduce(0) { $0 + $1.timers }
@@ -57,7 +63,7 @@ package struct TimerList: Hashable, Sendable, Codable {
       Timer(
         id: applications.count > 1 ? application.id(of: due) : due.text,
         name: timer.name.map { String($0.unicodeScalars.prefix(256)) }, due: due.time,
-        // A command for SQLite begins with the version of that library.
+        // A SQLite command begins with four bytes for SQLite's version, so also try without those.
         command: beginning(ofValue: timer.command)
           ?? beginning(ofValue: Array(timer.command.dropFirst(4)))
           ?? (try? application.buffer.name(of: PayloadReader(timer.command)))
@@ -68,7 +74,9 @@ package struct TimerList: Hashable, Sendable, Codable {
   }
 }
 
-/// The beginning of a `Codable` value, whether this build can decode it or not; `nil` for other bytes.
+/// Describes the beginning of an encoded `Codable` value, without needing its type.
+///
+/// - Returns: `nil` if the bytes are not exactly one such value.
 func beginning(ofValue bytes: [UInt8]) -> String? {
   var reader = PayloadReader(bytes)
   let text = try? reader.describeValue(byteLimit: 200)
@@ -76,7 +84,7 @@ func beginning(ofValue bytes: [UInt8]) -> String? {
 }
 
 extension ApplicationService {
-  /// Names a timer in a sentence for operators.
+  /// Returns a noun phrase that names the timer in messages for operators.
   func description(of timer: ApplicationState.Timer, at due: Stamp) -> String {
     let name: String = timer.name.map { " '\(String($0.unicodeScalars.prefix(100)))'" } ?? ""
     if let effect = timer.completedEffect {
@@ -87,9 +95,10 @@ extension ApplicationService {
 }
 
 extension EffectReport {
-  /// The report with which an operator removes an effect, in whichever phase that is when the report is applied.
+  /// Creates the report with which an operator removes a side effect, whatever its phase.
   ///
-  /// A report without a failure drops an effect in every release, but a completion would take it for a success.
+  /// A report without a failure removes an effect in every release, but a completion would take it
+  /// for a success. An effect with a completion therefore gets a failure with a special verdict.
   init(removing effect: SideEffect, as stamp: Stamp) {
     if effect.options?.completion == nil {
       self.init(stamp, failure: nil)
@@ -99,9 +108,12 @@ extension EffectReport {
   }
 }
 
-// What operators do to timers and side effects; each change returns whether its subject was pending.
+// The operators' requests to list, retry and remove timers and side effects.
 extension ApplicationRunner {
-  /// The application with all writes that any server has acknowledged, or as this replica has it.
+  /// Returns the application's service for inspection.
+  ///
+  /// - Parameter isLocal: If `true`, its state may be stale. Otherwise the call waits until the
+  ///   state reflects all writes that any server has acknowledged.
   package func inspected(isLocal: Bool, within limit: Duration) async throws(ClusterError)
     -> ApplicationService
   {
@@ -112,6 +124,7 @@ extension ApplicationRunner {
     return try self.requireApplication()
   }
 
+  /// Removes the side effect with this ID, and returns whether it was pending.
   package func removeEffect(_ id: String, within limit: Duration) async throws(ClusterError) -> Bool
   {
     guard let stamp = try self.requireApplication().stamp(ofEffect: id) else { return false }
@@ -124,7 +137,9 @@ extension ApplicationRunner {
     return try await self.forwarding.write(report.envelope, within: max(.zero, deadline.remaining))
   }
 
-  /// The next timers, after all writes that any server has acknowledged.
+  /// Returns the earliest timers, as of all writes that any server has acknowledged.
+  ///
+  /// The timers that apply the completions of side effects are left out.
   package func pendingTimers(limit count: Int, within limit: Duration) async throws(ClusterError)
     -> [PendingTimer]
   {
@@ -135,6 +150,8 @@ extension ApplicationRunner {
     }
   }
 
+  /// Makes the next attempt of a side effect due now, and returns whether the effect could be
+  /// retried.
   package func retryEffect(_ id: String, within limit: Duration) async throws(ClusterError) -> Bool
   {
     let deadline = self.node.clock.deadline(in: limit)
@@ -145,7 +162,9 @@ extension ApplicationRunner {
     return try await self.write(.retry(stamp), of: application, until: deadline)
   }
 
-  /// Removes the timer with this ID in a ``TimerList``, or else with this ID of the application.
+  /// Removes a timer, and returns whether it was pending.
+  ///
+  /// - Parameter id: The timer's ID in a ``TimerList``, or the ID that the application gave it.
   package func cancelTimer(_ id: String, within limit: Duration) async throws(ClusterError) -> Bool
   {
     let deadline = self.node.clock.deadline(in: limit)
@@ -159,9 +178,10 @@ extension ApplicationRunner {
     return try await self.write(.removal(due), of: application, until: deadline)
   }
 
-  /// Removes the timer or the side effect with this ID; throws `notFound` unless one is pending.
+  /// Removes the timer or the side effect with this ID.
   ///
-  /// - Returns: The timer; `nil` for a side effect.
+  /// - Returns: A description of the timer; `nil` if a side effect was removed.
+  /// - Throws: `notFound` if neither is pending.
   package func removeTimerOrEffect(_ id: String, within limit: Duration) async throws(ClusterError)
     -> SkippedTimer?
   {
@@ -194,6 +214,7 @@ extension ApplicationRunner {
     }
   }
 
+  /// Writes an operator's entry through the leader, and returns whether it had any effect.
   private func write(
     _ entry: ApplicationEntry, of application: ApplicationService, until deadline: Deadline
   ) async throws(ClusterError) -> Bool {

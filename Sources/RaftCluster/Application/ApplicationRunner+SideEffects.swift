@@ -3,14 +3,19 @@ import RaftCollections
 import RaftConcurrency
 import Synchronization
 
-// The leader performs side effects, and reports the outcomes to the log. An effect stays in the
-// replicated state until such a report removes it, so the next leader repeats what was not reported.
+// Performs side effects at least once.
+//
+// The leader logs the start of each attempt, calls the handler, and logs a report of the outcome.
+// An effect stays in the replicated state until a report ends it, so the next leader repeats any
+// attempt that was not reported.
 extension ApplicationRunner {
-  /// What the leader does next.
+  /// The work for one round of the leader's loop.
   private struct Plan: Sendable {
+    /// The attempts to start.
     var due: [Attempts.Attempt] = []
+    /// Whether some side effects must be ended without an attempt.
     var hasDoomed: Bool = false
-    /// When it must look again, even without a signal.
+    /// When the next round is due even without a signal; `nil` to wait for a signal only.
     var next: Timestamp?
   }
 
@@ -18,7 +23,8 @@ extension ApplicationRunner {
   ///
   /// - Parameters:
   ///   - returnsValues: Whether the handler may return anything but `nil`.
-  ///   - isStopping: Is evaluated at the cancellation, and lets running attempts go on for a while.
+  ///   - isStopping: Whether the server is shutting down. It is evaluated when the task is
+  ///     cancelled, and gives running attempts a grace period if it is `true`.
   package func performEffects<Effect: Decodable & Sendable>(
     concurrency: Int, timeout: Duration, returnsValues: Bool, isStopping: @autoclosure () -> Bool,
     _ handler:
@@ -33,7 +39,9 @@ extension ApplicationRunner {
         "call performEffects once for each server, with a positive concurrency and timeout")
     }
     defer { _ = application.setPerforming(false) }
-    let (clock, draining, ended) = (self.node.clock, Promise<Void>(), Promise<Void>())
+    let clock = self.node.clock
+    let draining = Promise<Void>()
+    let ended = Promise<Void>()
     let handler = EffectHandler(
       timeout: timeout, threads: clock is SystemClock ? HandlerThreads() : nil,
       returnsValues: returnsValues
@@ -65,13 +73,23 @@ extension ApplicationRunner {
     await task.value
   }
 
+  /// Waits until the node stops or the task is cancelled.
   private func waitForStop() async { for await _ in self.node.watch(\.failure) {} }
 
+  /// Performs side effects for one leadership.
+  ///
+  /// Each round appends the waiting reports, plans attempts, confirms the leadership, logs the
+  /// starts of the attempts, and runs their handlers. Reports that are left at the end go to the
+  /// next leader.
+  ///
+  /// - Parameter draining: Is fulfilled at a shutdown. No attempt starts after that, and the method
+  ///   returns once the running ones are reported.
   private func perform(
     of application: ApplicationService, _ concurrency: Int,
     as leadership: LeaderID, until draining: Promise<Void>, _ handler: EffectHandler
   ) async {
-    let (attempts, clock) = (Guarded(Attempts(concurrency: concurrency)), self.node.clock)
+    let attempts = Guarded(Attempts(concurrency: concurrency))
+    let clock = self.node.clock
     var confirmedUntil = clock.now()
     @Sendable func change(_ body: (inout Attempts) -> Void) {
       attempts.withLock(body)
@@ -92,7 +110,8 @@ extension ApplicationRunner {
         }
       }
       while !Task.isCancelled {
-        let (signal, now) = (application.signal(for: .effectTask), self.forwarding.now)
+        let signal = application.signal(for: .effectTask)
+        let now = self.forwarding.now
         let reports = attempts.withLock { $0.takeReports(atMost: self.batchCountMax) }
         if !reports.isEmpty {
           group.addTask {
@@ -122,12 +141,12 @@ extension ApplicationRunner {
           await self.waitAsLibrary(for: signal, until: draining.current == nil ? plan.next : nil)
           continue
         }
-        // A leader that still replays its log, or that was replaced, would repeat effects.
+        // Confirm the leadership first. A leader that is still replaying its log, or that has been
+        // replaced, would repeat effects that are already done.
         var isConfirmed = clock.now() < confirmedUntil
         if !isConfirmed, await self.confirm(leadership, for: handler) {
-          (isConfirmed, confirmedUntil) = (
-            true, clock.now() + self.node.configuration.heartbeatInterval
-          )
+          isConfirmed = true
+          confirmedUntil = clock.now() + self.node.configuration.heartbeatInterval
         }
         if isConfirmed, plan.hasDoomed { self.dismiss(in: attempts, of: application) }
         guard !due.isEmpty else { continue }
@@ -171,11 +190,13 @@ extension ApplicationRunner {
     let handover = self.handOver(
       attempts.withLock { $0.lastReports(isPlanned: isPlanned) },
       isStopping: draining.current != nil)
-    // The server takes no more writes once its work has ended.
+    // At a shutdown, wait for the reports, because the server rejects writes once this has
+    // returned.
     if draining.current != nil { await handover?.value }
   }
 
-  /// Follows the state, and begins the attempts that the ``AttemptGate`` lets pass.
+  /// Updates `attempts` from the replicated state, and chooses those that the ``AttemptGate``
+  /// allows.
   private func plan(
     _ attempts: inout Attempts, _ drain: inout Drain?, of application: ApplicationService,
     at now: Timestamp, isStopping: Bool
@@ -190,7 +211,8 @@ extension ApplicationRunner {
         let closed: Set<Attempts.Key>? =
           demand == nil ? [] : drain?.closedQueues(beside: attempts.begun.values, at: now)
         if let closed, !isStopping { plan.due = attempts.begin(in: state, except: closed) }
-        // Nothing signals that the gate opens, or that an attempt has become long.
+        // Poll while the gate is closed: nothing signals that it opens, or that an attempt has
+        // become long.
         if demand != nil { plan.next = now + .milliseconds(250) }
         return drain?.isOverdue(for: attempts, at: now) == true ? .overdue : attempts.activity
       }
@@ -200,11 +222,13 @@ extension ApplicationRunner {
     return plan
   }
 
+  /// Queues the reports that end side effects without an attempt, and logs the effects that are
+  /// dropped.
   private func dismiss(in attempts: Guarded<Attempts>, of application: ApplicationService) {
     let reports: [EffectReport] = attempts.withLock { attempts in
       application.read { attempts.dismiss(in: $0) }
     }
-    // The state takes the removal of an effect for a success, and logs nothing.
+    // The state treats a removal as a success and does not log it as a loss, so log it here.
     for report in reports where report.failure == nil {
       let queue: String? = application.read { $0.effects[report.effect]?.options?.queue }
       application.log(
@@ -214,7 +238,9 @@ extension ApplicationRunner {
     }
   }
 
-  /// The clock of a test would stop at each of the sleeps if they belonged to the application's task.
+  /// Waits as ``wait(for:until:)`` does, but under a test's clock in a separate task.
+  ///
+  /// A virtual clock would stop at each of these sleeps if they belonged to the application's task.
   private func waitAsLibrary(for signal: Promise<Void>, until time: Timestamp?) async {
     guard time != nil, let executor = self.node.clock.applicationExecutor else {
       return await self.wait(for: signal, until: time)
@@ -229,7 +255,10 @@ extension ApplicationRunner {
     }
   }
 
-  /// Sends reports through whichever server leads.
+  /// Starts a task that sends the reports as ordinary writes, so that they reach whichever server
+  /// leads.
+  ///
+  /// Errors are ignored, since the next leader treats an unreported attempt as interrupted.
   private func handOver(_ reports: [EffectReport], isStopping: Bool) -> Task<Void, Never>? {
     guard !reports.isEmpty else { return nil }
     return Task(executorPreference: self.node.clock.taskExecutor) {
@@ -244,11 +273,14 @@ extension ApplicationRunner {
     }
   }
 
-  /// Logs the beginning of the attempts, so that the next leader counts them as failures if one ends this
-  /// server.
+  /// Logs the starts of the planned attempts, and returns which of them may run.
   ///
-  /// - Returns: The effects for which that has worked, and that are as they were planned; and those whose beginning
-  ///   must be taken back, since a cancellation has come in between.
+  /// If an attempt crashes this server, the next leader finds its start without a report, and
+  /// counts it as a failure.
+  ///
+  /// - Returns: `admitted` has the effects that have not changed since they were planned, and whose
+  ///   start is logged if the cluster logs starts. `withdrawn` has those whose start was logged but
+  ///   must be undone, because a cancellation came in between.
   private func admit(
     _ due: [Attempts.Attempt], of application: ApplicationService, as leadership: LeaderID
   ) async -> (admitted: Set<Stamp>, withdrawn: Set<Stamp>) {
@@ -263,7 +295,7 @@ extension ApplicationRunner {
         }
       }
     }
-    // A new leader has planned before it had applied all of its log.
+    // A new leader may have planned these attempts before it had applied its whole log.
     var admitted = Set(unchanged(isBegun: false).map(\.stamp))
     var withdrawn: Set<Stamp> = []
     if application.isConfirming.load(ordering: .relaxed) {
@@ -278,16 +310,18 @@ extension ApplicationRunner {
       let begun: [Stamp] = application.read { state in
         new.map(\.stamp).filter { !admitted.contains($0) && state.effects[$0]?.isBegun == true }
       }
-      // Otherwise they may be those of a successor.
+      // If the leadership has ended, these starts may belong to the next leader, and must stay.
       if self.node.metrics.leadership == leadership { withdrawn = Set(begun) }
     }
     if admitted.isEmpty { await self.node.clock.sleep(for: Outbox.tick) }
     return (admitted, withdrawn)
   }
 
-  /// Whether a majority confirms the leadership, and this node has applied all earlier entries.
+  /// Returns whether a majority confirms the leadership, and this node has applied all earlier
+  /// entries.
   ///
-  /// Beside an older release it is `false`, since no outcome could be reported.
+  /// It also returns `false` while a member's release is too old to read the reports. Before it
+  /// returns `false`, it sleeps for an election timeout.
   private func confirm(_ leadership: LeaderID, for handler: EffectHandler) async -> Bool {
     var obstacle: String? = await self.forwarding.olderReleaseError()?.message
     if obstacle == nil, handler.returnsValues,
@@ -307,7 +341,7 @@ extension ApplicationRunner {
     return false
   }
 
-  /// Appends the reports, unless the leadership ends first.
+  /// Appends the reports, and retries with backoff until that succeeds or the task is cancelled.
   private func report(
     _ reports: [EffectReport], to application: ApplicationService, as leadership: LeaderID
   ) async {
@@ -321,7 +355,9 @@ extension ApplicationRunner {
     }
   }
 
-  /// Logs the failures among applied reports; only the state knows which of them were the last.
+  /// Logs a warning for each applied failure that will be retried.
+  ///
+  /// Only the replicated state knows whether a failure was the last one allowed.
   private func logRetries(after reports: [EffectReport], of application: ApplicationService) {
     for report in reports {
       guard let failure = report.failure, failure != EffectReport.handover,

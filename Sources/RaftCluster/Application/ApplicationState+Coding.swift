@@ -1,22 +1,26 @@
 import Raft
 
-// The bytes of actions and of entries; FORMATS.md has the layouts.
+// Encodes and decodes actions and application entries; FORMATS.md describes the layouts.
 
+/// The error for bytes that this release cannot decode.
 let unknownForm = ClusterError(
   .unsupported, "timers, events or effects have an unknown form")
 
+/// The first byte of an encoded action; the raw values are stored, and must not change.
 private enum ActionTag: UInt8 {
   case schedule = 1
   case cancel, publish, perform, recur, request, cancelEffect
   case keptRequest, cancelKeepingCompletion, completing
 }
 
+/// The first byte of an encoded ``ApplicationEntry``; the raw values are stored, and must not
+/// change.
 private enum EntryTag: UInt8 {
   case confirmation = 1
   case attempt, interruption, removal, retry, part, lastPart, failure, success, unattempted
 }
 
-/// The optional parts of a ``Cause``; one without actions has their hash.
+/// Flags for the optional parts of an encoded ``Cause``; without `actions`, their hash follows.
 private struct CauseParts: OptionSet {
   static let timer = Self(rawValue: 1)
   static let actions = Self(rawValue: 2)
@@ -45,6 +49,7 @@ extension PayloadWriter {
     if let completion = options.completion { self.write(counted: completion) }
   }
 
+  /// Writes the bytes, preceded by their count as a `UInt32`.
   mutating func write(counted bytes: [UInt8]) {
     self.write(UInt32(bytes.count))
     self.write(bytes)
@@ -65,6 +70,7 @@ extension PayloadReader {
     try self.readFlag() ? self.read(String.self) : nil
   }
 
+  /// Reads nanoseconds, and throws unless they are between a millisecond and a hundred years.
   mutating func readInterval() throws -> UInt64 {
     guard let interval = Duration.nanoseconds(try self.read(UInt64.self)).asInterval else {
       throw unknownForm
@@ -74,11 +80,13 @@ extension PayloadReader {
 
   mutating func readOptions() throws -> EffectOptions {
     var options = EffectOptions()
-    (options.name, options.queue) = try (self.readOptionalText(), self.readOptionalText())
-    (options.concurrency, options.capacity, options.attemptsMax) = try (
-      self.read(), self.read(), self.read()
-    )
-    (options.pause, options.pauseMax) = try (self.readInterval(), self.readInterval())
+    options.name = try self.readOptionalText()
+    options.queue = try self.readOptionalText()
+    options.concurrency = try self.read()
+    options.capacity = try self.read()
+    options.attemptsMax = try self.read()
+    options.pause = try self.readInterval()
+    options.pauseMax = try self.readInterval()
     options.completion = try self.readFlag() ? self.readCounted() : nil
     guard options.concurrency > 0 else { throw unknownForm }
     return options
@@ -88,13 +96,14 @@ extension PayloadReader {
     Timestamp(nanoseconds: try self.read())
   }
 
+  /// Reads bytes that are preceded by their count as a `UInt32`.
   mutating func readCounted() throws -> [UInt8] {
     try self.read(count: Int(self.read(UInt32.self)))
   }
 }
 
 extension [Action] {
-  /// Reads the actions of one command.
+  /// Decodes the actions of one command.
   package init(decoding bytes: [UInt8]) throws {
     self = []
     var reader = PayloadReader(bytes)
@@ -125,6 +134,7 @@ extension [Action] {
     }
   }
 
+  /// The encoding of the actions, which `init(decoding:)` reads.
   package var bytes: [UInt8] {
     var writer = PayloadWriter()
     for action in self {
@@ -240,8 +250,11 @@ extension PayloadReader {
     return cause
   }
 
+  /// Reads a confirmation, which extends to the end of the bytes.
   mutating func readConfirmation() throws -> Confirmation {
-    let (after, through, last) = try (self.readIndex(), self.readIndex(), self.read(UInt64.self))
+    let after = try self.readIndex()
+    let through = try self.readIndex()
+    let last = try self.read(UInt64.self)
     var causes: [Cause] = []
     while !self.isAtEnd { try causes.append(self.readCause()) }
     return Confirmation(after: after, through: through, lastNumber: last, causes: causes)

@@ -2,7 +2,7 @@ import Raft
 import RaftCollections
 import RaftCoordination
 
-// The life of a side effect in the replicated state: its request, its failures, its cancellation and its end.
+// The lifecycle of a side effect in the replicated state: request, failures, cancellation and end.
 extension ApplicationState {
   /// How a side effect ends.
   private enum Ending {
@@ -11,26 +11,32 @@ extension ApplicationState {
     case cancellation
   }
 
-  /// Adds a side effect with options, or gives it up if its queue is full.
+  /// Adds a side effect that has options, or gives it up at once if its queue is at capacity.
   mutating func request(_ effect: SideEffect, as stamp: Stamp, at time: Timestamp) {
     if let options = effect.options, let queue = options.queue,
       self.pending.queues[Text(queue)] ?? 0 >= options.capacity
     {
       self.end(effect, as: stamp, .givingUp(EffectReport.fullQueue), at: time)
     } else {
-      // Before the first confirmation, the log does not have the beginnings of attempts.
+      // Before the first confirmation, the log does not record the starts of attempts, so it cannot
+      // prove that there was none.
       let isWitnessed: Bool =
         self.confirmed != nil && self.witnessedSince.map { $0 <= stamp.time } == true
       self.pending.add(effect, as: stamp, isUnattempted: isWitnessed)
     }
   }
 
+  /// Removes the side effect with this name, and its completion if that has not been applied yet.
   mutating func cancelEffect(named name: String) {
     if let due = self.timersByID[Text(Action.timerID(ofEffect: name))] { self.removeTimer(due) }
     if let stamp = self.pending.byName[Text(name)] { self.pending[stamp] = nil }
   }
 
-  /// Ends the attempts of a side effect, and takes its name, so that no later command can drop its completion.
+  /// Cancels the side effect with this name, but still has its completion applied.
+  ///
+  /// The effect loses its name, so that no later command can drop the completion. If an attempt is
+  /// running, the completion waits for its end. An effect that has no completion, or is already
+  /// given up, is simply removed.
   mutating func cancelKeepingCompletion(named name: String, at time: Timestamp) {
     guard let stamp = self.pending.byName[Text(name)], var effect = self.effects[stamp],
       effect.options?.completion != nil, effect.phase != .givenUp
@@ -51,7 +57,10 @@ extension ApplicationState {
     }
   }
 
-  /// Whether a completion calls the result of its effect unknown, although this replica knows that it had no attempt.
+  /// Returns whether this timer completes a cancelled effect that is known here to have had no
+  /// attempt.
+  ///
+  /// It is `true` only while the outcome still says that the result is unknown.
   func knowsUnattempted(_ due: Stamp) -> Bool {
     guard case .completing(let stamp, let outcome) = self.timers[due]?.role,
       outcome.status == .cancelledWithUnknownResult, let effect = self.effects[stamp]
@@ -59,7 +68,10 @@ extension ApplicationState {
     return effect.standing.contains(.unattempted)
   }
 
-  /// Tells the completion with this stamp that its cancelled effect had no attempt; returns whether it was pending.
+  /// Changes the outcome in a completion's timer from an unknown result to
+  /// `cancelledBeforeAttempt`.
+  ///
+  /// - Returns: Whether such a completion was pending.
   mutating func noteUnattempted(_ due: Stamp) -> Bool {
     guard case .completing(let effect, var outcome) = self.timers[due]?.role,
       outcome.status == .cancelledWithUnknownResult
@@ -68,7 +80,10 @@ extension ApplicationState {
     return self.setRole(.completing(effect, outcome), of: due)
   }
 
-  /// The report with which a leader ends a side effect that it does not attempt; `nil` for any other effect.
+  /// Returns the report with which the leader should end a side effect without attempting it.
+  ///
+  /// That applies to a cancelled effect that waits for the end of an attempt, and to an effect
+  /// whose queue exceeds its share of the backlog. For any other effect, the result is `nil`.
   func dismissal(of stamp: Stamp) -> EffectReport? {
     guard let effect = self.effects[stamp] else { return nil }
     if effect.phase == .cancelling {
@@ -77,7 +92,8 @@ extension ApplicationState {
     guard effect.phase == .tried, effect.standing.contains(.excess),
       self.pending.isOverShare(queueOf: effect)
     else { return nil }
-    // Those that are given up have only a limit by count, and would take the memory that the queue is denied.
+    // Given-up effects are limited only by count, so they could take the memory that the queue is
+    // denied. Beyond 64 MiB, remove the effect instead of giving it up.
     if effect.options?.completion == nil, self.pending.givenUpByteCount > 64 << 20,
       !self.pending.wouldKeep(effect)
     {
@@ -87,7 +103,9 @@ extension ApplicationState {
     return EffectReport(stamp, failure: EffectReport.fullQueue, verdict: verdict)
   }
 
-  /// Makes the next attempt of a side effect due, also if it was given up; returns whether there is one.
+  /// Makes the next attempt of a side effect due now, even if the effect was given up.
+  ///
+  /// - Returns: `false` if the effect is gone, is being cancelled, or waits for its completion.
   mutating func retry(_ stamp: Stamp, at time: Timestamp) -> Bool {
     guard var effect = self.effects[stamp], effect.phase == .tried || effect.phase == .givenUp
     else { return false }
@@ -98,7 +116,10 @@ extension ApplicationState {
     return true
   }
 
-  /// Ends a side effect, or postpones it after a failure; returns whether the report has counted.
+  /// Applies the report of an attempt, which ends the side effect or schedules its retry.
+  ///
+  /// - Parameter isInterruption: Whether the attempt's server never reported how it ended.
+  /// - Returns: `false` if the report was ignored, for example because it is late or repeated.
   mutating func apply(_ report: EffectReport, isInterruption: Bool = false, at time: Timestamp)
     -> Bool
   {
@@ -121,7 +142,8 @@ extension ApplicationState {
       effect.takeBackAttempt(at: time)
     } else if verdict != .removal, verdict?.attempt ?? .max > effect.failures {
       effect.countFailure(failure, verdict, isInterruption: isInterruption, at: time)
-      // An attempt that was interrupted may not even have begun, so only a series of them ends an effect.
+      // An interrupted attempt may never have reached its handler, so only four interruptions in a
+      // row can end an effect.
       isLast =
         effect.failures >= effect.options?.attemptsMax ?? .max
         && (!isInterruption || effect.interruptions == 4)
@@ -139,7 +161,10 @@ extension ApplicationState {
     return true
   }
 
-  /// Sets the timer of its completion; without one, it is removed, or kept for an operator if it is given up.
+  /// Ends a side effect, and schedules its completion if it has one.
+  ///
+  /// An effect without a completion is removed, unless it is given up. It then stays for an
+  /// operator, and may displace the oldest given-up effect.
   private mutating func end(
     _ effect: SideEffect, as stamp: Stamp, _ ending: Ending, at time: Timestamp
   ) {
@@ -180,6 +205,7 @@ extension ApplicationState {
     }
   }
 
+  /// Sets the timer that applies the completion of a side effect with this outcome.
   private mutating func complete(
     _ effect: SideEffect, as stamp: Stamp, with outcome: EffectOutcome, at time: Timestamp
   ) {
@@ -189,19 +215,22 @@ extension ApplicationState {
     var effect: SideEffect = effect
     effect.phase = .completing
     self.pending[stamp] = effect
-    // What a repeated completion asks for is new, and so must get new IDs. The last completion has the same ones
-    // however many came before it, since that number can differ after a restore.
+    // A kept effect can complete several times, and the actions of each completion need new IDs.
+    // The final completion always uses round 0, since the number of earlier ones can differ after a
+    // restore.
     let round: UInt64 = outcome.isKept ? UInt64(effect.completionCount) + 1 : 0
     let timer = Timer(
       id: effect.options?.name.map(Action.timerID(ofEffect:)), command: command,
       origin: stamp.number &+ round, role: .completing(stamp, outcome))
-    // A new number would contradict a confirmation that is on its way.
+    // Reuse the effect's sequence number. A new one would conflict with a confirmation in flight.
     self.add(timer, at: Stamp(time: time, number: effect.order))
   }
 }
 
 extension SideEffect {
-  /// Forgets the attempt that a handover has cut short, also if it has counted as an interruption meanwhile.
+  /// Undoes an attempt that a planned leadership transfer cut short, so that it is not a failure.
+  ///
+  /// The new leader may already have counted it as an interruption, which is undone too.
   fileprivate mutating func takeBackAttempt(at time: Timestamp) {
     if !self.isBegun, self.interruptions > 0 { self.failures -= min(self.failures, 1) }
     self.isBegun = false
@@ -209,6 +238,8 @@ extension SideEffect {
     self.nextAttempt = self.failures == 0 ? .epoch : min(self.nextAttempt, time)
   }
 
+  /// Records a failed attempt, and schedules the next one after the verdict's or the policy's
+  /// delay.
   fileprivate mutating func countFailure(
     _ failure: String, _ verdict: EffectReport.Verdict?, isInterruption: Bool, at time: Timestamp
   ) {

@@ -1,9 +1,14 @@
 import Raft
 import RaftCollections
 
-// The bytes of the state; FORMATS.md has the layout.
+// Writes the state to snapshots and reads it back; FORMATS.md describes the layout.
+//
+// Newer versions append sections to a base layout. The state is written in the lowest version that
+// can hold it, so that older releases can read snapshots for as long as possible.
 
-/// The byte that says whether an effect is begun, and above that bit how often it was interrupted.
+/// The layout of the byte that describes an effect's attempts.
+///
+/// Bit 0 is set while an attempt is running, and the higher bits count the interruptions in a row.
 private enum AttemptsByte {
   static let isBegun: UInt8 = 1
   static let interruptionsShift: UInt8 = 1
@@ -11,14 +16,14 @@ private enum AttemptsByte {
 }
 
 extension EffectOutcome.Status {
-  /// In the order of their bytes.
+  /// All statuses; the index of each is its encoding.
   fileprivate static let all: [Self] = [
     .succeeded, .givenUp, .cancelledBeforeAttempt, .cancelledWithUnknownResult,
   ]
 }
 
 extension ApplicationState {
-  /// The lowest version of the ``ServiceState`` that can hold it.
+  /// The lowest version of the ``ServiceState`` format that can hold this state.
   var version: ServiceState.Version {
     var version: ServiceState.Version = self.baseVersion
     for (_, timer) in self.timers where timer.role != nil {
@@ -30,11 +35,12 @@ extension ApplicationState {
     return self.unconfirmed.causes.reduce(version) { max($0, $1.feature) }
   }
 
+  /// The version of the base layout, which precedes the sections for options and outcomes.
   private var baseVersion: ServiceState.Version {
     self.confirmed == nil ? .actions : self.parts == nil ? .confirmations : .confirmationParts
   }
 
-  /// Reads what ``write(to:)`` wrote.
+  /// Reads a state that ``write(to:)`` wrote in the given version.
   init(from reader: PiecewiseReader, version: ServiceState.Version) async throws {
     guard version >= .effectOptions else {
       self = try await Self(base: reader, version: version)
@@ -63,7 +69,8 @@ extension ApplicationState {
         guard var effect = self.effects[stamp],
           let phase = SideEffect.Phase(rawValue: try piece.read())
         else { throw unknownForm }
-        (effect.phase, effect.options) = (phase, try piece.readFlag() ? piece.readOptions() : nil)
+        effect.phase = phase
+        effect.options = try piece.readFlag() ? piece.readOptions() : nil
         guard phase != .cancelling || version >= .effectOutcomes else { throw unknownForm }
         self.pending[stamp] = effect
       }
@@ -71,6 +78,7 @@ extension ApplicationState {
     if version >= .effectOutcomes { try await self.readOutcomes(from: reader) }
   }
 
+  /// Reads the sections that ``writeOutcomes(to:)`` wrote.
   private mutating func readOutcomes(from reader: PiecewiseReader) async throws {
     while var piece = try await reader.nextPiece() {
       while !piece.isAtEnd {
@@ -96,6 +104,7 @@ extension ApplicationState {
     }
   }
 
+  /// Reads the base layout, which ``writeBase(to:)`` wrote.
   private init(base reader: PiecewiseReader, version: ServiceState.Version) async throws {
     self.init()
     self.witnessedSince = nil
@@ -140,9 +149,11 @@ extension ApplicationState {
     }
     guard version >= .confirmationParts else { return }
     let parts = try await ConfirmationParts(bytes: reader.nextPiece()?.bytes ?? [])
-    (self.parts, self.foreseen.parts) = (parts, parts)
+    self.parts = parts
+    self.foreseen.parts = parts
   }
 
+  /// Writes the state to a snapshot, in the layout of ``version``.
   func write(to sink: SnapshotSink) async throws {
     let version: ServiceState.Version = self.version
     guard version >= .effectOptions else { return try await self.writeBase(to: sink) }
@@ -168,6 +179,7 @@ extension ApplicationState {
     if version >= .effectOutcomes { try await self.writeOutcomes(to: sink) }
   }
 
+  /// Writes the details of outcomes and of kept effects, which release 0.6.0 cannot read.
   private func writeOutcomes(to sink: SnapshotSink) async throws {
     try await sink.write(piecesOf: self.timers) { writer, timer in
       guard let outcome = timer.value.outcome, outcome.hasDetails else { return }
@@ -185,6 +197,7 @@ extension ApplicationState {
     }
   }
 
+  /// Writes the timers, side effects, events and unconfirmed actions, without roles and options.
   private func writeBase(to sink: SnapshotSink) async throws {
     try await sink.write {
       $0.write(self.lastNumber)
@@ -221,14 +234,16 @@ extension ApplicationState {
 }
 
 extension SideEffect {
+  /// Whether the effect needs a record in the section for options.
   fileprivate var needsOptions: Bool { self.options != nil || self.phase != .tried }
+  /// Whether the effect needs a record in the section for outcomes.
   fileprivate var needsOutcomes: Bool {
     self.options?.keepsGivenUp == true || self.phase == .cancelling || self.completionCount > 0
   }
 }
 
 extension SnapshotSink {
-  /// Writes pieces of whole elements, and then the empty piece that ends a list.
+  /// Writes a list in pieces that each hold whole elements, followed by an empty piece as its end.
   fileprivate func write<Elements: Sequence>(
     piecesOf elements: Elements, _ body: (inout PayloadWriter, Elements.Element) -> Void
   ) async throws {

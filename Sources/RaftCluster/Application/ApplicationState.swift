@@ -3,20 +3,24 @@ import RaftCollections
 import RaftCoordination
 import RaftSessions
 
-/// A time and a number, which together identify a timer or a side effect, also after a restore.
+/// A time and a number, which together identify a timer or a side effect, even after a restore.
 package struct Stamp: Hashable, Comparable, Sendable {
   package let time: Timestamp
   package let number: UInt64
 
-  package init(time: Timestamp, number: UInt64) { (self.time, self.number) = (time, number) }
+  package init(time: Timestamp, number: UInt64) {
+    self.time = time
+    self.number = number
+  }
 
   package static func < (left: Self, right: Self) -> Bool {
     (left.time.nanoseconds, left.number) < (right.time.nanoseconds, right.number)
   }
 
-  /// The two numbers, separated by a hyphen.
+  /// The time in nanoseconds and the number, separated by a hyphen.
   var text: String { "\(self.time.nanoseconds)-\(self.number)" }
 
+  /// Parses the format of ``text``; `nil` if the text has another format.
   init?(text: Substring) {
     let parts = text.split(separator: "-", omittingEmptySubsequences: false)
     guard parts.count == 2, let time = UInt64(parts[0]), let number = UInt64(parts[1]) else {
@@ -26,120 +30,175 @@ package struct Stamp: Hashable, Comparable, Sendable {
   }
 }
 
-/// The timers, side effects and recent events that are replicated beside the machine.
+/// The timers, side effects and recent events that are replicated beside the state machine.
 ///
-/// Only entries of the log change it. So it is equal on all replicas, but for the number of old
-/// events that they keep, for what they know about late timers, and for what is not confirmed yet.
+/// They must survive a change of the leader, whether the state machine is in memory or on SQLite.
+/// So they are a separate value, which log entries change and snapshots include.
+///
+/// A command requests *actions*, such as setting a timer, and a ``Cause`` lists those of one
+/// command. If every replica runs the command, its actions wait in ``unconfirmed`` until the
+/// leader's ``Confirmation`` arrives through the log, and then the leader's version of them is
+/// applied. So a build that would request different actions cannot change the state by replaying
+/// the log.
+///
+/// Invariant: replicas that have applied the same entries have the same timers and side effects.
+/// They may differ in how many old events they keep, in their unconfirmed actions, and in local
+/// knowledge such as why a timer has failed.
 package struct ApplicationState: Sendable {
+  /// A command that waits for its due time; that time is part of its key in `timers`.
   struct Timer {
+    /// The ID by which commands replace or cancel the timer; `nil` if it has none.
     let id: String?
+    /// The encoded command that is applied when the timer fires.
     let command: [UInt8]
-    /// Stands for the command that has set it, and is the same if that runs again after a restore.
+    /// A number that identifies the request for this timer, and is the same after a restore.
+    ///
+    /// The IDs of the timers and side effects that its command requests derive from it.
     let origin: UInt64
+    /// Why the timer last failed to fire at this replica; `nil` if it has not failed.
     var failure: TimerFailure?
-    /// `nil` for one that a command has set, and that fires once.
+    /// What is special about the timer; `nil` for an ordinary one-shot timer.
     var role: Role?
 
     indirect enum Role {
+      /// The timer fires repeatedly, at this interval in nanoseconds.
       case recurring(interval: UInt64)
-      /// Its command completes this side effect, which is removed with it unless it is kept.
+      /// The timer's command is the completion of this side effect.
+      ///
+      /// The effect is removed together with the timer, unless it is kept for an operator.
       case completing(Stamp, EffectOutcome)
     }
 
-    /// The ID that the application has given it, or the name of the side effect that it completes.
+    /// The application's ID for the timer, or for a completion the name of its side effect.
     var name: String? {
       self.outcome == nil ? self.id : self.id.map { String($0.unicodeScalars.dropFirst()) }
     }
+    /// The interval in nanoseconds; `nil` unless the timer recurs.
     var interval: UInt64? { if case .recurring(let interval) = self.role { interval } else { nil } }
+    /// The outcome of the side effect that the timer completes; `nil` for other timers.
     var outcome: EffectOutcome? {
       if case .completing(_, let outcome) = self.role { outcome } else { nil }
     }
+    /// The side effect that the timer completes; `nil` for other timers.
     var completedEffect: Stamp? {
       if case .completing(let effect, _) = self.role { effect } else { nil }
     }
   }
 
-  /// Why a timer has not fired, as far as this replica knows; snapshots do not have it.
+  /// How often a timer has failed to fire at this replica, and the last reason.
+  ///
+  /// Snapshots do not include it. It is a class so that a new failure can be detected by identity.
   final class TimerFailure: Sendable {
     let count: Int
     let reason: String
 
-    init(count: Int, reason: String) { (self.count, self.reason) = (count, reason) }
+    init(count: Int, reason: String) {
+      self.count = count
+      self.reason = reason
+    }
   }
 
-  /// The number of the last timer or side effect.
+  /// The last sequence number that was given to a timer or a side effect.
   var lastNumber: UInt64 = 0
-  /// By the time at which they are due, then in the order in which they were set.
+  /// The pending timers, ordered by due time and then by sequence number.
   private(set) var timers = SortedMap<Stamp, Timer>()
+  /// The keys in ``timers`` of the timers that have an ID.
   private(set) var timersByID = SortedMap<Text, Stamp>()
+  /// The keys in ``timers`` of the timers that have a failure.
   private(set) var failingTimers = SortedMap<Stamp, Void>()
+  /// The approximate size of ``timers``, in bytes.
   private var timerBytes = 0
+  /// The total load of ``timers``; see ``load(ofTimer:id:)``.
   private var confirmedTimerLoad: Int = 0
+  /// The side effects that have not been removed yet.
   var pending = PendingEffects()
+  /// The most recent events.
   var events = EventBuffer()
-  /// The last index that a ``Confirmation`` covers; before the first one, actions take effect at once.
-  var confirmed: LogIndex?
-  var unconfirmed = UnconfirmedActions()
-  var foreseen = ForeseenActions()
-  /// `nil` until the log has had a part.
-  var parts: ConfirmationParts?
-  /// The time of the first command with actions that this replica has applied after its snapshot; `nil` before that.
+  /// The last log index that a ``Confirmation`` covers.
   ///
-  /// The snapshot may be a backup. A timer that was due before this time may then have fired in the lost history,
-  /// and its side effects may have been performed there.
+  /// It is `nil` before the first confirmation, and actions then take effect at once.
+  var confirmed: LogIndex?
+  /// The actions that applied commands have requested here, and that the leader has not confirmed.
+  var unconfirmed = UnconfirmedActions()
+  /// The confirmations that have been read ahead in the log, but are not applied yet.
+  var foreseen = ForeseenActions()
+  /// The parts of a large confirmation that have arrived; `nil` until the log has had any part.
+  var parts: ConfirmationParts?
+  /// The time since which this replica has seen every attempt of a side effect in the log.
+  ///
+  /// After a snapshot is restored, it is `nil` until the first command with actions, and then has
+  /// that command's time. The snapshot may be a backup. A timer that was due earlier may then have
+  /// fired in the lost history, and its side effects may have been performed there.
   var witnessedSince: Timestamp? = .epoch
-  /// Whether this replica has used its own actions in place of those that a hash stands for.
+  /// Whether this replica has used its own actions although they did not match the leader's hash.
+  ///
+  /// Its sequence numbers may then differ from the leader's.
   var hasGuessed = false
-  /// One timer that commands have replaced by a due one while it was due, and the first and last of those.
+  /// A due timer that commands keep replacing with another due one, so that it may never fire.
+  ///
+  /// `by` spans the log indexes of those commands. Only one timer is tracked at a time.
   var overtaken: (id: String, by: ClosedRange<LogIndex>)?
 
-  /// Whether the entry of a timer does nothing if the timers before it have set an earlier one.
+  /// Whether a timer's entry is ignored if the timers just before it have set an earlier timer.
   ///
-  /// Release 0.5.0 lacks this rule, so it holds from the first entry that this release cannot read.
+  /// This rule lets one batch contain timers with different due times. Release 0.5.0 lacks it, so
+  /// it applies only from the first ``ConfirmationPart``, which that release cannot read.
   var checksOrder: Bool { self.parts != nil }
 
-  /// Whether no command has used any of it.
+  /// Whether no command has ever requested a timer, a side effect or an event.
   var isUnused: Bool {
     self.lastNumber == 0 && self.events.last == .start && self.unconfirmed.causes.isEmpty
   }
 
-  /// About how much of a snapshot it takes.
+  /// The approximate size of the state in a snapshot, in bytes.
   var byteCount: Int { self.pendingByteCount + self.events.byteCount + self.unconfirmed.byteCount }
-  /// The part of the timers and side effects.
+  /// The part of ``byteCount`` that the timers and side effects take.
   var pendingByteCount: Int { self.timerBytes + self.pending.byteCount }
 
-  /// By the time at which they were asked for.
+  /// The side effects by their stamps, which order them by the time of their request.
   var effects: SortedMap<Stamp, SideEffect> { self.pending.effects }
-  /// Those that are still tried, by the time of their next attempt; first attempts come first.
+  /// The stamps of the side effects that are still being tried, by the time of their next attempt.
+  ///
+  /// Effects that have not been attempted yet come first.
   var attempts: SortedMap<Stamp, Stamp> { self.pending.attempts }
 
-  /// How much of the backlog the pending side effects take.
+  /// The size of the backlog of side effects, including unconfirmed ones.
+  ///
+  /// The unit is one small effect without a queue, as for ``ApplicationLimits/effectCountMax``.
   var effectLoad: Int { (self.pending.backlog.total + self.unconfirmed.effectLoad) / Self.loadUnit }
 
-  /// How much the pending timers count towards their limit.
+  /// How much the pending timers, including unconfirmed ones, count towards their limit.
   ///
-  /// A timer that replaces another one counts beside it until the leader has confirmed it.
+  /// A timer and its replacement both count until the leader has confirmed the replacement.
   var timerLoad: Int { self.confirmedTimerLoad + self.unconfirmed.timerLoad }
 
-  /// A timer counts once, and again for each KiB of its command and ID.
+  /// Returns how much a timer counts towards the limit: 1, plus 1 for each KiB of command and ID.
   static func load(ofTimer command: [UInt8], id: String?) -> Int {
     1 + (command.count + (id?.utf8.count ?? 0)) / 1024
   }
 
-  /// An effect in a queue holds up no others, so the backlog takes so many times more of those.
+  /// The load of a small side effect without a queue, while one in a queue has a load of 1.
+  ///
+  /// An effect in a queue does not delay other queues, so the backlog admits more of those.
   static let loadUnit = 25
 
+  /// Returns how much a side effect counts towards the backlog; see ``loadUnit``.
+  ///
+  /// Each 16 KiB adds another ``loadUnit``. In a queue, each remaining KiB adds 1.
   static func load(of effect: [UInt8], _ options: EffectOptions?) -> Int {
     let count = effect.count + (options?.byteCount ?? 0)
     return (options?.queue == nil ? Self.loadUnit : 1) + Self.loadUnit * (count >> 14)
       + (options?.queue == nil ? 0 : (count & 0x3FFF) >> 10)
   }
 
+  /// Puts the actions of one command into effect, in their order.
   mutating func apply(_ cause: Cause) {
-    // After a restore a timer fires again, at another position and time.
+    // After a restore, a timer fires again at a different log index and time. IDs therefore derive
+    // from the source, which stays the same.
     let source: Stamp = cause.source
     var counts: [[UInt8]: UInt64] = [:]
-    // It may then find another state, so the content counts, and not the position among the actions.
+    // The command may then see a different state and request other actions too. So an ID depends on
+    // the action's content, and not on its position in the list.
     func identity(of bytes: [UInt8], _ tag: UInt8) -> Stamp {
       guard self.confirmed != nil else { return Stamp(time: cause.time, number: self.lastNumber) }
       let content = [tag] + bytes
@@ -163,14 +222,14 @@ package struct ApplicationState: Sendable {
         self.pending[identity(of: bytes, 1)] = SideEffect(bytes: bytes, order: self.lastNumber)
       case .recur(let command, let first, let interval, _, let id):
         self.lastNumber += 1
-        var (due, origin) = (
-          Stamp(time: first, number: self.lastNumber), identity(of: command, 0).number
-        )
+        var due = Stamp(time: first, number: self.lastNumber)
+        var origin = identity(of: command, 0).number
         if let kept = self.timersByID[Text(id)], let timer = self.timers[kept],
           action.recurrence?.replaces(timer, at: kept) == false
         {
           guard timer.command != command else { continue }
-          (due, origin) = (kept, timer.origin)
+          due = kept
+          origin = timer.origin
         }
         self.add(
           Timer(id: id, command: command, origin: origin, role: .recurring(interval: interval)),
@@ -188,7 +247,9 @@ package struct ApplicationState: Sendable {
     }
   }
 
-  /// The value of ``overtaken`` if a command replaces that timer, or the first such, by one that is due.
+  /// Returns the new value of ``overtaken`` if the command replaces a due timer with a due one.
+  ///
+  /// While a timer is being tracked, replacements of other timers are ignored.
   private func timerOvertaken(by cause: Cause) -> (id: String, by: ClosedRange<LogIndex>)? {
     for case .schedule(_, let due, let id?) in cause.actions ?? []
     where due <= cause.time && self.overtaken?.id ?? id == id {
@@ -198,6 +259,7 @@ package struct ApplicationState: Sendable {
     return nil
   }
 
+  /// Adds a timer, and removes any pending timer with the same ID.
   mutating func add(_ timer: Timer, at due: Stamp) {
     if let id = timer.id.map(Text.init) {
       if let replaced = self.timersByID[id] { self.removeTimer(replaced) }
@@ -208,7 +270,9 @@ package struct ApplicationState: Sendable {
     self.confirmedTimerLoad += Self.load(ofTimer: timer.command, id: timer.id)
   }
 
-  /// The stamp of a pending timer; a recurring one may have fired since it had this one.
+  /// Returns the current stamp of a pending timer, or `nil` if the timer is gone.
+  ///
+  /// The stamp of a recurring timer changes each time it fires, so `due` may be an earlier one.
   func currentStamp(of due: Stamp) -> Stamp? {
     guard self.timers[due] == nil else { return due }
     return self.timers.elements(from: due).first { next, timer in
@@ -217,12 +281,17 @@ package struct ApplicationState: Sendable {
     }?.key
   }
 
-  /// `nil` if the timer has fired, or was cancelled or replaced.
+  /// Returns the timer with this stamp, unless it is gone or an unconfirmed action replaces it.
   func pendingTimer(_ due: Stamp) -> Timer? {
     self.timers[due].flatMap { self.unconfirmed.replaces($0, at: due) ? nil : $0 }
   }
 
-  /// Removes and returns a timer whose entry follows this command, if it fires there.
+  /// Fires the timer that a log entry names, and returns it.
+  ///
+  /// - Parameter last: The index of the last command before that entry.
+  /// - Returns: `nil` if the entry does nothing. That is the case if the timer is gone, if an
+  ///   unconfirmed command replaces or cancels it, or if ``checksOrder`` holds and an earlier timer
+  ///   must fire first.
   mutating func fire(_ due: Stamp, after last: LogIndex, at time: Timestamp) -> Timer? {
     let last = max(last, self.unconfirmed.causes.last?.index ?? 0)
     let recent = self.foreseen.actions(through: last) ?? self.unconfirmed
@@ -232,7 +301,10 @@ package struct ApplicationState: Sendable {
     return self.finishTimer(due, at: time)
   }
 
-  /// Removes a timer that has fired; a recurring one gets the first of its times that is still to come.
+  /// Removes and returns a timer that has fired.
+  ///
+  /// A recurring timer is set again for its first occurrence after `time`, so missed ones are
+  /// skipped.
   mutating func finishTimer(_ due: Stamp, at time: Timestamp) -> Timer? {
     guard var timer = self.removeTimer(due) else { return nil }
     if let interval = timer.interval {
@@ -243,6 +315,7 @@ package struct ApplicationState: Sendable {
     return timer
   }
 
+  /// Removes and returns a timer; for a completion, it also finishes the side effect.
   @discardableResult
   mutating func removeTimer(_ due: Stamp) -> Timer? {
     guard let timer = self.timers.removeValue(forKey: due) else { return nil }
@@ -255,9 +328,9 @@ package struct ApplicationState: Sendable {
     return timer
   }
 
-  /// Returns whether the timer of a ``Cause`` was pending.
+  /// Finishes the timer that a ``Cause`` names by its source, and returns whether it was pending.
   mutating func finishTimer(source: Stamp, at time: Timestamp) -> Bool {
-    // A completion is due at some time after its effect was asked for.
+    // The source of a completion has the time of the effect's request, and the timer is due later.
     let latest: Timestamp = self.effects[source]?.phase == .completing ? time : source.time
     let due = self.timers.elements(from: Stamp(time: source.time, number: 0)).lazy
       .prefix { $0.key.time <= latest }
@@ -268,14 +341,15 @@ package struct ApplicationState: Sendable {
     return due.flatMap { self.finishTimer($0, at: time) } != nil
   }
 
-  /// Notes why a timer is still pending.
+  /// Records that a timer has failed to fire, and why; the timer stays pending.
   mutating func noteFailure(of due: Stamp, _ reason: String) {
     guard var timer = self.timers[due] else { return }
     timer.failure = TimerFailure(count: (timer.failure?.count ?? 0) + 1, reason: reason)
-    (self.timers[due], self.failingTimers[due]) = (timer, ())
+    self.timers[due] = timer
+    self.failingTimers[due] = ()
   }
 
-  /// Gives a stored timer its role.
+  /// Sets the role of a pending timer, and returns whether the timer exists.
   mutating func setRole(_ role: Timer.Role, of due: Stamp) -> Bool {
     self.timers[due]?.role = role
     return self.timers[due] != nil
@@ -283,7 +357,9 @@ package struct ApplicationState: Sendable {
 }
 
 extension Stamp {
-  /// A number that no counter reaches.
+  /// Hashes the stamp with an action's content and its count among equal actions of one command.
+  ///
+  /// Bit 62 of the result is set, so that it cannot collide with a sequence number.
   fileprivate func hashed(with count: UInt64, _ content: [UInt8]) -> UInt64 {
     var writer = PayloadWriter()
     writer.write(self)
@@ -294,7 +370,7 @@ extension Stamp {
 }
 
 extension ApplicationState {
-  /// What is yet to be fired, performed or delivered.
+  /// The timers, side effects and events as actions, for checking that this build can decode them.
   var pendingActions: [Action] {
     let timers = self.timers.map { Action.schedule($0.value.command, at: $0.key.time, id: nil) }
     return timers
@@ -303,7 +379,7 @@ extension ApplicationState {
       + self.unconfirmed.causes.flatMap { $0.actions ?? [] }
   }
 
-  /// What tasks wait for.
+  /// The values that waiting tasks depend on; comparing them around a change shows whom to wake.
   var progress:
     (
       event: EventPosition, timer: Stamp?, lastNumber: UInt64, effectChanges: Int,

@@ -1,21 +1,26 @@
 import RaftConcurrency
 
-/// Runs the handler of one attempt on ``HandlerThreads``, and measures the time that the handler has had.
+/// Runs the handler of one attempt on ``HandlerThreads``, and measures the time for its timeout.
 ///
-/// When other handlers block all threads, this one waits: before it begins, and again after each `await`. If that
-/// counted towards its timeout, an effect could be given up although its handler was never called. So the time of an
-/// attempt stands still while it has work for a thread, and no thread.
-/// An actor runs on the executor of its first caller, so the time of a second caller goes on meanwhile.
+/// When other handlers block all threads, this handler has to wait, both before it starts and after
+/// each `await`. If that wait counted towards the timeout, an effect could be given up although its
+/// handler was never called. So the attempt's clock stops while it has a job that waits for a
+/// thread, and none that runs.
+///
+/// One wait is not detected: an actor runs on the executor of its first caller, so the clock of a
+/// second caller keeps running meanwhile.
 final class AttemptExecutor: TaskExecutor {
   private struct State {
+    /// The number of jobs that wait for a thread.
     var waitingCount: Int = 0
+    /// The number of jobs that are running on a thread.
     var runningCount: Int = 0
-    /// The time that the attempt has had until ``changedAt``.
+    /// The time that the attempt had used at ``changedAt``.
     var used: Duration = .zero
-    /// `nil` until the handler is called.
+    /// When ``used`` was last updated; `nil` until the handler is called.
     var changedAt: ContinuousClock.Instant?
 
-    /// Counts the time until now; call it before the counts of jobs change.
+    /// Brings ``used`` up to date; call it before either count of jobs changes.
     mutating func advance() {
       guard let changedAt else { return }
       let now: ContinuousClock.Instant = .now
@@ -29,10 +34,10 @@ final class AttemptExecutor: TaskExecutor {
 
   init(on threads: HandlerThreads) { self.threads = threads }
 
-  /// Starts the time of the attempt; call it when nothing can keep the handler from being called any more.
+  /// Starts the attempt's clock; call it immediately before calling the handler.
   func begin() { self.state.withLock { $0.changedAt = .now } }
 
-  /// The time since ``begin()``, without that in which it has only waited for a thread.
+  /// The time since ``begin()``, excluding the time in which the attempt only waited for a thread.
   var usedTime: Duration {
     self.state.withLock { state in
       state.advance()
@@ -46,13 +51,14 @@ final class AttemptExecutor: TaskExecutor {
     self.keepingAlive { self.threads.submit(job, of: self) }
   }
 
-  /// Runs a job that has got a thread.
+  /// Runs a job on the current thread, which ``HandlerThreads`` has assigned to it.
   func run(_ job: UnownedJob) {
     self.count(waiting: -1, running: 1)
     job.runSynchronously(on: self.asUnownedTaskExecutor())
     self.count(waiting: 0, running: -1)
   }
 
+  /// Updates the clock, and then adds the given amounts to the counts of jobs.
   private func count(waiting: Int, running: Int) {
     self.state.withLock { state in
       state.advance()

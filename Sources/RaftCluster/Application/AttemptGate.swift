@@ -1,29 +1,31 @@
 import Raft
 import RaftConcurrency
 
-/// Lets the running attempts of side effects end before their server gives up its leadership on purpose.
+/// Lets running attempts of side effects finish before a planned leadership transfer.
 ///
-/// A change of the leader cancels attempts, and the next leader repeats them. So whoever wants a change asks here
-/// again and again, until it may go ahead. Each request closes the gate for a few seconds, in which the leader begins
-/// fewer attempts or none; see ``Drain``. That bridges the delays of a caller on a slow machine. A caller that
-/// loses interest opens the gate early.
+/// A change of the leader cancels the running attempts, and the next leader repeats them. To avoid
+/// that, whoever wants to move the leadership polls this gate until it returns `true`. Each poll
+/// closes the gate for a few seconds, which covers the time until the next poll even on a slow
+/// computer. While the gate is closed, the leader starts fewer attempts or none; see ``Drain``. A
+/// caller that no longer wants the transfer reopens the gate.
 ///
-/// The invariant: while the gate is closed, no attempt begins once none is running.
+/// Invariant: while the gate is closed, no attempt starts once none is running.
 final class AttemptGate: Sendable {
   /// Why the gate is closed.
   enum Demand {
-    /// The leadership should move when that harms no side effect.
+    /// The library would like to move the leadership, but can wait for a gap between attempts.
     case housekeeping
-    /// The leadership is about to move.
+    /// The leadership is about to move at an operator's request, so no attempt may start.
     case urgent
   }
 
   /// What the attempts of the leader are doing.
   enum Activity {
+    /// No attempt is in progress (`none`), or at least one handler is (`running`).
     case none, running
-    /// Some are running, but other side effects must wait for them no longer.
+    /// Attempts are running, but have held up other side effects for too long; see ``Drain``.
     case overdue
-    /// All have ended, but the log lacks some of their outcomes.
+    /// All attempts have ended, but some of their reports are not applied yet.
     case reporting
   }
 
@@ -31,14 +33,20 @@ final class AttemptGate: Sendable {
     var activity: Activity = .none
     /// When the activity last changed; `nil` before the first attempt.
     var changedAt: Instant?
+    /// When the last urgent request expires.
     var urgentUntil: Instant?
+    /// When the last housekeeping request expires.
     var housekeepingUntil: Instant?
-    /// Until then housekeeping does not close the gate, since it has just been let through.
+    /// The end of the cool-down after a housekeeping transfer was allowed.
+    ///
+    /// Until then, housekeeping cannot close the gate again.
     var restUntil: Instant?
   }
 
   private let clock: any NodeClock
-  /// How long a request closes the gate: until the next one, or until the leadership has begun to move.
+  /// How long one request keeps the gate closed.
+  ///
+  /// It must last until the next request, or until the transfer has begun.
   private let lease: Duration
   private let state = Guarded(State())
 
@@ -47,10 +55,13 @@ final class AttemptGate: Sendable {
     self.lease = .seconds(2) + electionTimeout * 2
   }
 
-  /// Whether no attempt is running or waits for its report.
+  /// Whether no attempt is running or waiting for its report to be applied.
   var isIdle: Bool { self.state.withLock { $0.activity == .none } }
 
-  /// Reports that the log does not take, as on full disks, must not keep the leader; they go to its successor.
+  /// Returns whether the leadership may move now.
+  ///
+  /// Pending reports delay that for at most one lease, since the log may not accept them, as when
+  /// the disks are full. They are then sent to the next leader.
   private func allowsChange(_ state: State, at now: Instant) -> Bool {
     switch state.activity {
     case .none, .overdue: true
@@ -59,7 +70,7 @@ final class AttemptGate: Sendable {
     }
   }
 
-  /// Keeps all attempts from beginning, and returns whether the leadership may move.
+  /// Keeps all new attempts from starting, and returns whether the leadership may move now.
   func close() -> Bool {
     let now: Instant = self.clock.now()
     return self.state.withLock { state in
@@ -68,13 +79,14 @@ final class AttemptGate: Sendable {
     }
   }
 
-  /// Works towards a gap between attempts, and returns whether the leadership may move.
+  /// Asks for a gap between attempts, and returns whether the leadership may move now.
   ///
-  /// A change that keeps failing would keep the gate closed for ever, so it stays open for a while after each try.
+  /// A transfer that keeps failing would keep the gate closed forever. So each `true` starts a
+  /// cool-down, during which further calls do not close the gate.
   func closeForHousekeeping() -> Bool {
     let now: Instant = self.clock.now()
     return self.state.withLock { state in
-      // A leader that has never made an attempt need not wait for that.
+      // A leader that has never made an attempt has nothing to protect, and ignores the cool-down.
       if let restUntil = state.restUntil, now < restUntil { return state.changedAt == nil }
       state.housekeepingUntil = now + self.lease
       guard self.allowsChange(state, at: now) else { return false }
@@ -83,7 +95,7 @@ final class AttemptGate: Sendable {
     }
   }
 
-  /// Opens the gate early, since the change has failed or is no longer wanted.
+  /// Withdraws a request before it expires, because the transfer failed or is no longer wanted.
   func reopen(after demand: Demand) {
     self.state.withLock { state in
       switch demand {
@@ -93,9 +105,10 @@ final class AttemptGate: Sendable {
     }
   }
 
-  /// Lets the leader begin attempts.
+  /// Lets the leader start attempts under the gate's lock, and records the resulting activity.
   ///
-  /// - Parameter body: Gets the reason if the gate is closed, and returns what the attempts do afterwards.
+  /// - Parameter body: Receives the reason why the gate is closed, or `nil` if it is open. It
+  ///   returns the activity after it has started its attempts.
   func pass(_ body: (Demand?) -> Activity) {
     let now: Instant = self.clock.now()
     self.state.withLock { state in
@@ -107,6 +120,6 @@ final class AttemptGate: Sendable {
     }
   }
 
-  /// Forgets a leadership that has ended.
+  /// Returns to the initial state; it is called when the leader stops performing side effects.
   func reset() { self.state.withLock { $0 = State() } }
 }

@@ -2,17 +2,26 @@ import Raft
 import RaftCollections
 import RaftConcurrency
 
-/// Decides which side effects a leadership attempts next.
+/// Schedules the attempts of side effects for one leadership.
 ///
-/// Queues take turns. The first attempts and the retries of effects without a queue are two queues as well. A
-/// quarter of the room is kept for queues that have no attempt running and whose last one did not fail slowly,
-/// so silent ones cannot take it all. On average, a step takes logarithmic time in the number of queues and effects.
+/// A receiver that hangs must not take all of the handler's `concurrency` slots, and so stall the
+/// effects for other receivers. Queues therefore take turns, round-robin. Effects without a queue
+/// form two more queues: one for first attempts, and one for retries. A quarter of the slots is
+/// reserved for queues that have no attempt running, and whose last attempt did not fail slowly. On
+/// average, a scheduling step takes logarithmic time in the number of queues and effects.
 ///
-/// A new leader must learn of all pending effects, and holds the lock of the state while it does, so no entry can be
-/// applied meanwhile. It therefore reads them in slices, the oldest first, and begins attempts in between. An effect
-/// that changes is known at once, unless it keeps the order of its queue and might overtake one that is unread.
+/// A new leader must read all pending effects. It holds the lock of the state meanwhile, so no
+/// entry can be applied. It therefore reads them in slices, oldest first, and starts attempts in
+/// between. An effect that changes is read at once, unless its queue is ordered and it might
+/// overtake an unread one.
+///
+/// Invariant: an effect gets no new attempt until the report of its last one is applied, or is
+/// known to be unnecessary. This type is local to the leader, and is rebuilt from the replicated
+/// state for each leadership.
 struct Attempts: Sendable {
+  /// Identifies a queue.
   enum Key: Hashable, Sendable {
+    /// The first attempts and the retries of the effects that have no queue.
     case first, retries
     case named(String)
   }
@@ -24,94 +33,134 @@ struct Attempts: Sendable {
     case failure(EffectFailure)
   }
 
+  /// One call of the handler for one side effect.
   struct Attempt: Sendable {
     let stamp: Stamp
+    /// The effect as it was when the attempt was planned.
     let effect: SideEffect
     let key: Key
-    /// Whether it may use only the room that is not kept.
+    /// Whether the attempt has no claim to the reserved slots, because its queue is slow or busy.
     let isExtra: Bool
     let start: Timestamp
+    /// Is fulfilled by whichever comes first: the handler's end, the timeout or a cancellation.
     let result = Promise<Result>()
 
+    /// Whether the effect's queue has a concurrency of 1, and so runs its effects in order.
     fileprivate var isOrdered: Bool { self.effect.options?.concurrency == 1 }
-    /// Those that were interrupted twice run one at a time, so that the one which ends its server stands alone.
+    /// Whether the effect's last two attempts were interrupted, so that it may be crashing its
+    /// server.
+    ///
+    /// Suspects run one at a time, so that the one that causes the crashes can be told from the
+    /// others.
     fileprivate var isSuspect: Bool { self.effect.interruptions >= 2 }
   }
 
+  /// The scheduling state of one queue.
   struct Queue {
-    /// Stands in place of the time in the keys of ``members``.
+    /// A unique number, which takes the place of the time in the queue's keys in ``members``.
     let number: Timestamp
-    /// Whether its last attempt took long to fail; before this leader has made one, each retry counts as slow.
+    /// Whether the queue's last attempt timed out, or failed after more than a second.
+    ///
+    /// It is `nil` until this leader has seen a named queue's attempt end. Retries then count as
+    /// slow.
     var isSlow: Bool?
-    /// Its effects that wait or are begun.
+    /// The number of the queue's effects that are waiting or have begun.
     var effectCount = 0
-    /// Its handlers that have not returned; an attempt that keeps the order also holds it until its report.
+    /// The number of the queue's handlers that have not returned.
+    ///
+    /// An attempt in an ordered queue counts once more, until its report is applied.
     var holdCount = 0
+    /// Whether the queue is in ``turns``.
     var hasTurn = false
-    /// Whether it waits in ``extraTurns``; it can have a turn meanwhile.
+    /// Whether the queue is in ``extraTurns``; it can be in ``turns`` at the same time.
     var hasExtraTurn = false
   }
 
-  /// How many effects one update reads, beside those that have changed.
+  /// How many unread effects one update reads, in addition to those that have changed.
   static let sliceCount: Int = 1024
-  /// A slice takes a small part of this time, which leaves the lock of the state to others.
+  /// The time between slices, which is long enough to leave the state's lock free most of the time.
   private static let sliceInterval: Duration = .milliseconds(5)
 
+  /// The maximum number of attempts that run at once.
   let concurrency: Int
-  /// The attempts that have begun, and whose outcome is not in the state yet.
+  /// The attempts that have begun, and whose reports are not applied yet.
   private(set) var begun: [Stamp: Attempt] = [:]
+  /// The reports that wait to be appended to the log.
   var reports: [EffectReport] = []
+  /// Whether a batch of reports is being appended.
   var isReporting = false
-  /// The effects that seem to need a ``ApplicationState/dismissal(of:)``, which only a confirmed leader may report.
+  /// The effects that appear to need an ``ApplicationState/dismissal(of:)``.
+  ///
+  /// They wait here until the leadership is confirmed, because the state may be out of date before
+  /// that.
   private var doomed: [Stamp] = []
-  /// Those effects, until the state has their outcome.
+  /// The effects that were added to ``doomed``, until their reports are applied or prove
+  /// unnecessary.
   private var dismissed: Set<Stamp> = []
   private(set) var queues: [Key: Queue] = [:]
-  /// The effects that are not begun: their queues, and their keys in ``pausing``.
+  /// The queue of each effect that has not begun, and the key that it has or would have in
+  /// ``pausing``.
   private var waiting: [Stamp: (key: Key, due: Stamp)] = [:]
+  /// The effects that wait for their retry delay to end, ordered by that end.
   private var pausing = SortedMap<Stamp, Stamp>()
-  /// By queue and order: the effects that are due, and those that keep their order meanwhile.
+  /// The effects that are due, ordered by queue and then by sequence number.
+  ///
+  /// The effects of an ordered queue are listed during their retry delays too, so that they block
+  /// later ones.
   private var members = SortedMap<Stamp, Stamp>()
-  /// The queues that may have an effect to begin, and those of them that wait for more room or for a suspect.
-  private var (turns, extraTurns, suspended) = (Deque<Key>(), Deque<Key>(), [Key]())
-  /// The queues that have lost their turn to a ``Drain``.
+  /// The queues that may have an effect to start, in round-robin order.
+  private var turns = Deque<Key>()
+  /// The queues that wait for a slot that is not reserved.
+  private var extraTurns = Deque<Key>()
+  /// The queues with a suspect that waits for the running suspect to end.
+  private var suspended: [Key] = []
+  /// The queues that a ``Drain`` has held back; they get another turn at the next `begin`.
   private var held: [Key] = []
   /// The time of the last update.
   private var now: Timestamp = .epoch
-  /// The effects whose attempts have ended since the state was last read.
+  /// The effects that were passed to ``finish(_:)``, which the next update must read again.
   private var finished: [Stamp] = []
+  /// The numbers of running attempts: all of them, the extra ones and the suspects.
   private var running = (all: 0, extras: 0, suspects: 0)
-  private var (lastQueue, firstCount): (UInt64, Int) = (0, 0)
-  /// Until then, first attempts may take all the room.
+  /// The last number that was reserved for a queue.
+  private var lastQueue: UInt64 = 0
+  /// The number of attempts that have begun from the queue `first`.
+  private var firstCount: Int = 0
+  /// Whether any effect with a queue has been seen; until then, first attempts may use all slots.
   private var hasSeenQueue = false
-  /// The order of the first effect that is not read yet, and when its slice is due; `nil` once all are read.
+  /// The sequence number of the first unread effect, and when its slice is due; `nil` if all are
+  /// read.
   private var unread: (order: UInt64, due: Timestamp)?
 
   init(concurrency: Int) { self.concurrency = concurrency }
 
-  /// When the next update is due, because a pause ends or effects are unread.
+  /// When the next update is due, because a retry delay ends or effects are unread.
   var next: Timestamp? {
     var next: Timestamp? = self.pausing.first?.key.time
     next.lower(to: self.unread?.due)
     return next
   }
 
+  /// What the attempts are doing, for the ``AttemptGate``.
   var activity: AttemptGate.Activity {
     self.begun.isEmpty ? .none : self.running.all > 0 ? .running : .reporting
   }
 
-  /// Whether a queue has an effect that is due.
+  /// Returns whether a queue has an effect that is due, but has not begun.
   func hasWaiting(in key: Key) -> Bool {
     guard let queue = self.queues[key] else { return false }
     let members = self.members.elements(from: Stamp(time: queue.number, number: 0))
     guard let (position, stamp) = members.first, position.time == queue.number else { return false }
-    // The head of an ordered queue is a member during its pause too.
+    // The first effect of an ordered queue is in `members` even during its retry delay.
     return self.waiting[stamp].map { self.pausing[$0.due] == nil } ?? false
   }
 
   // MARK: Following the state
 
-  /// Takes note of these effects, and of the next slice of the unread ones; after `nil`, all count as unread.
+  /// Reads the changed effects and the next slice of unread ones, and ends elapsed retry delays.
+  ///
+  /// - Parameter changed: The effects that have changed since the last update; `nil` to read all
+  ///   effects again.
   mutating func update(_ changed: [Stamp]?, in state: ApplicationState, at now: Timestamp) {
     self.now = now
     if changed == nil { self.unread = (order: 0, due: now) }
@@ -126,7 +175,7 @@ struct Attempts: Sendable {
     }
   }
 
-  /// Returns the oldest unread effects, which count as read from now on.
+  /// Returns the next slice of unread effects, oldest first, and marks them as read.
   private mutating func takeSlice(of state: ApplicationState, at now: Timestamp) -> [Stamp] {
     guard let unread else { return [] }
     let rest = state.pending.byOrder.elements(from: unread.order)
@@ -137,10 +186,12 @@ struct Attempts: Sendable {
     return slice.map(\.value)
   }
 
+  /// Files one effect according to its current state: as due, delayed, doomed, or not at all.
   private mutating func update(_ stamp: Stamp, in state: ApplicationState, at now: Timestamp) {
-    let (effect, former) = (state.effects[stamp], self.waiting[stamp]?.key)
+    let effect = state.effects[stamp]
+    let former = self.waiting[stamp]?.key
     self.remove(stamp)
-    // Afterwards, so that a queue is not forgotten for a moment.
+    // Settle the former queue last, so that it is not forgotten while the effect is being refiled.
     defer { if let former { self.settle(former) } }
     if let attempt = self.begun[stamp] {
       if effect == nil, attempt.effect.options?.name != nil { attempt.result.fulfill(.cancelled) }
@@ -159,7 +210,8 @@ struct Attempts: Sendable {
     self.lastQueue += 1
     var queue = self.queues[key] ?? Queue(number: Timestamp(nanoseconds: self.lastQueue))
     queue.effectCount += 1
-    (self.queues[key], self.waiting[stamp]) = (queue, (key, due))
+    self.queues[key] = queue
+    self.waiting[stamp] = (key, due)
     if due.time > now { self.pausing[due] = stamp }
     if due.time <= now || effect.options?.concurrency == 1 {
       self.members[Stamp(time: queue.number, number: effect.order)] = stamp
@@ -167,14 +219,17 @@ struct Attempts: Sendable {
     self.settle(key)
   }
 
+  /// Removes an effect from the waiting ones, if it is among them.
   private mutating func remove(_ stamp: Stamp) {
     guard let (key, due) = self.waiting.removeValue(forKey: stamp), let queue = self.queues[key]
     else { return }
-    (self.pausing[due], self.members[Stamp(time: queue.number, number: due.number)]) = (nil, nil)
+    self.pausing[due] = nil
+    self.members[Stamp(time: queue.number, number: due.number)] = nil
     self.queues[key]?.effectCount -= 1
   }
 
-  /// Gives a queue that has changed a turn, in which it is forgotten if it is empty.
+  /// Gives a queue a turn after it has changed, unless it has one; an empty queue is removed in its
+  /// turn.
   private mutating func settle(_ key: Key) {
     guard self.queues[key]?.hasTurn == false else { return }
     self.queues[key]?.hasTurn = true
@@ -183,14 +238,16 @@ struct Attempts: Sendable {
 
   // MARK: Beginning and ending
 
-  /// Begins as many attempts as there is room for; call it after an update with the same state.
+  /// Begins attempts until the slots or the due effects run out, and returns them.
   ///
-  /// - Parameter closed: The queues that begin none.
+  /// Call it after an update with the same state.
+  ///
+  /// - Parameter closed: The queues that must not begin an attempt.
   mutating func begin(in state: ApplicationState, except closed: Set<Key> = []) -> [Attempt] {
     for key in exchange(&self.held, with: []) { self.settle(key) }
     var attempts: [Attempt] = []
     let kept = self.concurrency / 4
-    // While reports cannot enter the log, few further effects begin.
+    // Stop when reports pile up, since the log is evidently not accepting them fast enough.
     while self.running.all < self.concurrency, self.reports.count < 256 {
       let hasRoom = self.running.all < self.concurrency - kept || self.running.extras < kept
       let extra = hasRoom ? self.extraTurns.popFirst() : nil
@@ -225,12 +282,13 @@ struct Attempts: Sendable {
     return attempts
   }
 
-  /// The effect of a queue that can begin.
+  /// Returns the next effect of a queue that can begin now, if there is one.
   private mutating func head(of key: Key, _ queue: Queue, in state: ApplicationState)
     -> (Stamp, SideEffect)?
   {
     var rest = self.members.elements(from: Stamp(time: queue.number, number: 0))
-    // Without queues, nothing else lets an effect pass those that are meant for a silent receiver.
+    // Every fourth first attempt takes the newest effect instead of the oldest. Effects without a
+    // queue have no other way to get past a backlog for a receiver that hangs.
     if key == .first, self.firstCount % 4 == 3, self.concurrency >= 4 {
       let end = self.members.elements(from: Stamp(time: queue.number, number: .max)).startIndex
       rest = self.members[rest.startIndex..<end].suffix(1)
@@ -247,13 +305,14 @@ struct Attempts: Sendable {
     return nil
   }
 
+  /// Adds `change` to the counts of running attempts that include this one.
   private mutating func count(_ attempt: Attempt, _ change: Int) {
     self.running.all += change
     if attempt.isExtra { self.running.extras += change }
     if attempt.isSuspect { self.running.suspects += change }
   }
 
-  /// Notes that an attempt is over, although its handler may still run after a timeout.
+  /// Frees the slot of an attempt that is over, although its handler may still run after a timeout.
   mutating func end(_ attempt: Attempt, after duration: Duration = .zero) {
     self.count(attempt, -1)
     if case .named = attempt.key, let result = attempt.result.current, result != .cancelled {
@@ -263,13 +322,13 @@ struct Attempts: Sendable {
     if attempt.isSuspect { for key in exchange(&self.suspended, with: []) { self.settle(key) } }
   }
 
-  /// Notes that its handler has returned, or will not be called.
+  /// Notes that the attempt's handler has returned, or will never be called.
   mutating func release(_ attempt: Attempt) {
     self.queues[attempt.key]?.holdCount -= 1
     self.settle(attempt.key)
   }
 
-  /// Notes that the state has the outcome of the effect's attempt, or needs none.
+  /// Notes that the effect's report is applied or unnecessary, so that it can be scheduled again.
   mutating func finish(_ stamp: Stamp) {
     if self.dismissed.remove(stamp) != nil { self.finished.append(stamp) }
     guard let attempt = self.begun.removeValue(forKey: stamp) else { return }
@@ -283,7 +342,9 @@ struct Attempts: Sendable {
   /// Whether some effects wait for ``dismiss(in:)``.
   var hasDoomed: Bool { !self.doomed.isEmpty }
 
-  /// Reports the effects that end without an attempt; call it with a state that has all entries of earlier leaders.
+  /// Queues and returns the reports for the effects that must end without an attempt.
+  ///
+  /// Call it only with a state that includes all entries of earlier leaders.
   mutating func dismiss(in state: ApplicationState) -> [EffectReport] {
     var reports: [EffectReport] = []
     for stamp in exchange(&self.doomed, with: []) {
@@ -297,7 +358,10 @@ struct Attempts: Sendable {
     return reports
   }
 
-  /// Takes the next reports, unless others are on their way; each KiB of a value counts as a further report.
+  /// Removes and returns the next batch of reports; it is empty while another batch is being
+  /// appended.
+  ///
+  /// Each KiB of a handler's value counts as a further report towards `countMax`.
   mutating func takeReports(atMost countMax: Int) -> [EffectReport] {
     guard !self.isReporting else { return [] }
     var weight: Int = 0
@@ -311,9 +375,11 @@ struct Attempts: Sendable {
     return reports
   }
 
-  /// What the next leader should know of this one's attempts.
+  /// Returns the reports that this leader sends to its successor, for its unfinished attempts.
   ///
-  /// - Parameter isPlanned: Whether the leadership was given up, so that no attempt can have ended it.
+  /// - Parameter isPlanned: Whether the leadership ends on purpose. No attempt can then have caused
+  ///   that, so attempts without an outcome are reported as handed over, and do not count as
+  ///   failures.
   func lastReports(isPlanned: Bool) -> [EffectReport] {
     self.begun.filter { !$0.value.effect.isBegun }.keys.sorted().compactMap { stamp in
       self.reports.last { $0.effect == stamp }

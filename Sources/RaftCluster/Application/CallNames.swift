@@ -1,14 +1,18 @@
 package import Raft
 
-/// The names under which the operations and queries of an application are measured.
+/// The names under which an application's operations and queries appear in metrics.
 package struct CallNames: Sendable {
+  /// The names of all listed operations and queries.
   package private(set) var all: [CallName] = []
+  /// The name of each listed query, with its type.
   package private(set) var queries: [(type: ObjectIdentifier, name: CallName)] = []
 
-  /// Those of a machine without operations.
+  /// Creates an empty list, which is also that of a state machine without operations.
   package init() {}
 
-  /// Returns the name of a listed type; one with several names is measured under the first.
+  /// Adds a type that the application has listed, and returns the name for its metrics.
+  ///
+  /// A type that is listed under several names is measured under the first.
   mutating func add(_ type: any RaftOperation.Type, listedAs text: String) -> CallName {
     let isQuery: Bool = !(type is any WriteOperation.Type)
     let name: CallName =
@@ -20,14 +24,14 @@ package struct CallNames: Sendable {
   }
 }
 
-/// An operation or query of the library, which is measured under a name that no application has listed.
+/// One of the library's own operations or queries, which has a fixed name in metrics.
 package protocol LibraryCall {
   static var callName: CallName { get }
 }
 
-/// The command of a machine with operations, which are measured under their names.
+/// A command type that wraps operations, each of which is measured under its own name.
 private protocol ListedCommand {
-  /// Returns the function that names a command, whose type must be this one.
+  /// Returns a function that gives the name of a command; `Command` must be `Self`.
   static func naming<Command>(_: Command.Type) -> @Sendable (Command) -> CallName
 }
 
@@ -39,7 +43,9 @@ extension AnyOperation: ListedCommand {
 }
 
 extension CallName {
-  /// Returns the function that names the commands of a type; keep it, since finding it takes casts.
+  /// Returns a function that gives the metrics name of each command of this type.
+  ///
+  /// Store the result, because finding it takes slow dynamic casts.
   package static func naming<Command>(_ type: Command.Type) -> @Sendable (Command) -> CallName {
     if let listed = type as? any ListedCommand.Type { return listed.naming(type) }
     let name: CallName = (type as? any LibraryCall.Type)?.callName ?? .command

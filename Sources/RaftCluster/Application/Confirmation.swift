@@ -13,7 +13,10 @@ package struct Cause: Hashable, Sendable {
   var hash: UInt64 = 0
 
   package init(index: LogIndex, time: Timestamp, timer: Stamp? = nil, actions: [Action]?) {
-    (self.index, self.time, self.timer, self.actions) = (index, time, timer, actions)
+    self.index = index
+    self.time = time
+    self.timer = timer
+    self.actions = actions
   }
 
   var byteCount: Int {
@@ -72,14 +75,19 @@ package struct Confirmation: Hashable, Sendable {
   package let causes: [Cause]
 
   package init(after: LogIndex, through: LogIndex, lastNumber: UInt64, causes: [Cause]) {
-    (self.after, self.through, self.lastNumber, self.causes) = (after, through, lastNumber, causes)
+    self.after = after
+    self.through = through
+    self.lastNumber = lastNumber
+    self.causes = causes
   }
 
-  /// The same for release 0.5.0, which reads no parts.
+  /// This confirmation with hashes in place of the actions, for release 0.5.0, which reads no
+  /// parts.
   var hashed: Confirmation {
     let causes = self.causes.map { cause in
       var cause = cause
-      (cause.hash, cause.actions) = (cause.actions?.hash ?? 0, nil)
+      cause.hash = cause.actions?.hash ?? 0
+      cause.actions = nil
       return cause
     }
     return Confirmation(
@@ -107,7 +115,9 @@ package struct ConfirmationPart: Hashable, Sendable {
   package let bytes: [UInt8]
 
   package init(offset: UInt64, isLast: Bool, bytes: [UInt8]) {
-    (self.offset, self.isLast, self.bytes) = (offset, isLast, bytes)
+    self.offset = offset
+    self.isLast = isLast
+    self.bytes = bytes
   }
 }
 
@@ -156,12 +166,15 @@ package indirect enum ApplicationEntry: Hashable, Sendable {
 }
 
 extension ApplicationState {
-  /// What to confirm next: one cause of any size, or several of at most this many bytes.
+  /// Returns the next confirmation for the leader to log, or `nil` if none is needed.
   ///
-  /// - Parameter last: The last applied command.
+  /// - Parameters:
+  ///   - last: The index of the last applied command.
+  ///   - bytesMax: The size limit for the causes. The first cause is included whatever its size.
   func confirmation(through last: LogIndex, bytesMax: Int) -> Confirmation? {
     guard let confirmed else { return nil }
-    var (causes, room) = ([Cause](), bytesMax)
+    var causes: [Cause] = []
+    var room = bytesMax
     for cause in self.unconfirmed.causes {
       room -= cause.byteCount
       guard room >= 0 || causes.isEmpty else { break }
@@ -174,14 +187,18 @@ extension ApplicationState {
       after: confirmed, through: through, lastNumber: self.lastNumber, causes: causes)
   }
 
-  /// See ``ConfirmationParts/add(_:)``.
+  /// Stores a part of a large confirmation, and returns the confirmation if this part completes it.
   mutating func add(_ part: ConfirmationPart) throws -> Confirmation? {
     self.confirmed = self.confirmed ?? 0
     self.parts = self.parts ?? ConfirmationParts()
     return try self.parts?.add(part)
   }
 
-  /// Applies what is new in a confirmation; returns how this replica's own run has differed.
+  /// Applies the leader's actions for the commands that were not confirmed before.
+  ///
+  /// - Returns: A message if this replica's own run of those commands requested different actions.
+  /// - Throws: If this replica has numbered its timers and side effects differently from the
+  ///   leader.
   mutating func apply(_ confirmation: Confirmation) throws(ClusterError) -> String? {
     let confirmed = self.confirmed ?? 0
     self.confirmed = max(confirmed, confirmation.through)
@@ -194,12 +211,14 @@ extension ApplicationState {
     var own = Dictionary(
       self.unconfirmed.remove(through: confirmation.through).map { ($0.index, $0) }
     ) { first, _ in first }
-    var (differing, guessed) = ([LogIndex](), LogIndex?.none)
+    var differing: [LogIndex] = []
+    var guessed: LogIndex?
     for var cause in causes {
       let run = own.removeValue(forKey: cause.index)
       let actions = run?.actions ?? []
       if cause.actions == nil, cause.hash != actions.hash {
-        (guessed, self.hasGuessed) = (cause.index, true)
+        guessed = cause.index
+        self.hasGuessed = true
       }
       cause.actions = cause.actions ?? actions
       // The timer has fired at the leader, so it must not fire again if this replica leads.
@@ -220,7 +239,10 @@ extension ApplicationState {
     }
   }
 
-  /// Throws if the leader names a timer or an effect that this replica has certainly numbered otherwise.
+  /// Throws if a stamp from the leader shows that this replica numbers its actions differently.
+  ///
+  /// That can happen only before the first confirmation, while each replica applies its own
+  /// actions.
   func checkNumber(of stamp: Stamp) throws(ClusterError) {
     guard self.confirmed == nil else { return }
     let own = self.attempts[Stamp(time: .epoch, number: stamp.number)]

@@ -1,37 +1,47 @@
 import Raft
 import RaftConcurrency
 
-/// Decides which attempts a leader holds back while housekeeping waits for a gap between them.
+/// Decides which attempts the leader holds back while housekeeping waits to move the leadership.
 ///
-/// Holding back all of them at once would let one long attempt stop all other side effects, and holding back none
-/// would let a busy leader stay for ever. So all are held back only while the running ones are young, and likely to
-/// end soon. Beside a long attempt, each ``Stage`` holds back more than the one before. A stage lasts until the
-/// attempts have ended that were running at its beginning, so the three take at most three timeouts.
+/// The leadership should move in a gap between attempts. Holding back all new attempts at once
+/// would let one long attempt stall every other side effect. Holding back none would let a busy
+/// leader stay forever.
 ///
-/// A queue is *quick* if most of its attempts that have ended meanwhile took less than the grace period. The invariant:
-/// a quick queue does not wait for long attempts beyond that period. They are cancelled instead, as at a shutdown.
+/// So all new attempts are held back as long as the running ones are young, and likely to end soon.
+/// Once one has become long, the drain goes through the cases of ``Stage``, each of which holds
+/// back more than the one before. A stage lasts until the attempts that were running at its start
+/// have ended, so all three take at most three handler timeouts.
+///
+/// A queue is *quick* if most of its attempts that ended during the drain took at most the grace
+/// period. Invariant: in the last stage, a quick queue waits for long attempts no longer than that
+/// period. They are then cancelled, as at a shutdown.
 struct Drain {
   private enum Stage {
+    /// All queues may start attempts while a long one is running.
     case waitingForGap
-    /// The queues that have had a long attempt, and are not quick, begin no further one.
+    /// Queues that have had a long attempt start no further ones, unless they are quick.
     case closingSlowQueues
+    /// No queue starts an attempt.
     case closingAll
   }
 
-  /// From this age, an attempt is long.
+  /// The age from which a running attempt counts as long.
   private static let longAge: Duration = .seconds(1)
 
+  /// The longest duration of a quick attempt, and how long quick queues may be held back.
   private let grace: Duration
   private var stage: Stage = .waitingForGap
   private var stageStart: Timestamp
+  /// The queues that had a long attempt during `closingSlowQueues`.
   private var slowQueues: Set<Attempts.Key> = []
+  /// The queues whose score is positive.
   private var quickQueues: Set<Attempts.Key> = []
-  /// For each queue, how many attempts have ended within the grace period, less the number of those that took longer.
+  /// For each queue, the number of attempts that ended within the grace period, minus the others.
   private var scores: [Attempts.Key: Int] = [:]
-  /// The attempts that are part of the ``scores``, and whose outcome is not in the state yet.
+  /// The ended attempts that ``scores`` already counts, so that none is counted twice.
   private var scored: Set<Stamp> = []
 
-  /// Whether attempts wait for one that is long.
+  /// Whether the drain has passed its first stage, so that attempts may wait for a long one.
   var holdsAttempts: Bool { self.stage != .waitingForGap }
 
   init(at now: Timestamp, grace: Duration) {
@@ -39,21 +49,23 @@ struct Drain {
     self.grace = max(grace, Self.longAge)
   }
 
-  /// Whether the leadership should move although attempts are running.
+  /// Returns whether the leadership should move despite running attempts, because a quick queue
+  /// waits.
   func isOverdue(for attempts: Attempts, at now: Timestamp) -> Bool {
     guard self.stage == .closingAll, self.stageStart + self.grace <= now else { return false }
     return attempts.activity == .running && self.quickQueues.contains(where: attempts.hasWaiting)
   }
 
-  /// The queues that must begin no attempt; `nil` for all.
+  /// Advances the stage if it is over, and returns the queues that must not start an attempt.
   ///
-  /// - Parameter begun: The attempts that are running, and those whose outcome is not in the state yet.
+  /// - Parameter begun: The attempts that are running, or whose reports are not applied yet.
+  /// - Returns: `nil` if no queue may start one.
   mutating func closedQueues(beside begun: some Collection<Attempts.Attempt>, at now: Timestamp)
     -> Set<Attempts.Key>?
   {
     self.score(begun.filter { $0.result.current != nil }, at: now)
     let running: [Attempts.Attempt] = begun.filter { $0.result.current == nil }
-    // After the clocks were set back, an attempt can have begun in the future.
+    // If the clocks were set back, an attempt's start can lie in the future. Treat it as long.
     let long: [Attempts.Attempt] = running.filter {
       $0.start + Self.longAge <= now || now + Self.longAge <= $0.start
     }
@@ -73,6 +85,7 @@ struct Drain {
     }
   }
 
+  /// Adds the attempts that have newly ended to the scores of their queues.
   private mutating func score(_ ended: [Attempts.Attempt], at now: Timestamp) {
     for attempt in ended where !self.scored.contains(attempt.stamp) {
       let change: Int = now <= attempt.start + self.grace ? 1 : -1

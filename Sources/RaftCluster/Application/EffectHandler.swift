@@ -1,33 +1,37 @@
 import Raft
 import RaftConcurrency
 
-/// The application's handler of side effects.
+/// The application's handler for side effects, with the settings for running it.
 struct EffectHandler: Sendable {
-  /// Gets an encoded effect, and returns the value for its completion.
+  /// Performs an encoded effect, and returns the value for its completion, if any.
   typealias Call =
     @Sendable ([UInt8], _ id: String, _ attempt: Int) async throws -> (any Encodable & Sendable)?
 
-  /// The limit of an encoded value, unless a quarter of an entry is less.
+  /// The size limit of a handler's encoded value; a quarter of an entry's limit applies if that is
+  /// less.
   static let valueBytesMax: Int = 64 << 10
 
   let timeout: Duration
-  /// `nil` if handlers run on the executor of the clock.
+  /// The threads on which the handler runs; `nil` to use the clock's executor, as in tests.
   let threads: HandlerThreads?
-  /// Whether it may return values, whose reports release 0.6.0 cannot read.
+  /// Whether the handler may return values, whose reports release 0.6.0 cannot read.
   let returnsValues: Bool
   let call: Call
 }
 
 extension ApplicationRunner {
-  /// Runs an attempt, and returns its report.
+  /// Runs the handler for one attempt, and returns the report of its outcome.
   ///
-  /// - Parameter onReturn: Is called when the handler has returned, for which this does not wait after a timeout or
-  ///   a cancellation; with a further report if it has then succeeded.
+  /// After a timeout or a cancellation, it returns without waiting for the handler.
+  ///
+  /// - Parameter onReturn: Is called once the handler has returned, or is certain not to be called.
+  ///   If the handler succeeded after its timeout, it receives a second report, of that success.
   func run(
     _ attempt: Attempts.Attempt, of application: ApplicationService, _ handler: EffectHandler,
     onReturn: @escaping @Sendable (EffectReport?) -> Void
   ) async -> EffectReport {
-    let (result, number) = (attempt.result, attempt.effect.failures + 1)
+    let result = attempt.result
+    let number = attempt.effect.failures + 1
     let executor: AttemptExecutor? = handler.threads.map(AttemptExecutor.init)
     let task = Task(executorPreference: executor ?? self.node.clock.taskExecutor) {
       // The effect may have been cancelled, or the leadership lost, while the task waited for a thread.
@@ -53,7 +57,8 @@ extension ApplicationRunner {
         result.fulfill(.timeout)
         break
       }
-      // The time may stand still just before its end, which must not keep this loop busy.
+      // The attempt's clock may stop just short of the timeout, so wait at least a tick to avoid
+      // spinning.
       rest = max(handler.timeout - used, Outbox.tick)
     }
     var failure = EffectFailure(
@@ -66,7 +71,7 @@ extension ApplicationRunner {
     let chosen: Duration? = failure.pause(insteadOf: attempt.effect.pause(isInterruption: false))
     let givesUp: Bool = failure.sequel == .givingUp
     var hasVerdict = attempt.effect.options != nil
-    // Beside release 0.5.0 it is an ordinary failure.
+    // Release 0.5.0 cannot read a verdict. While a member runs it, report an ordinary failure.
     if !hasVerdict, chosen != nil || givesUp {
       hasVerdict = await self.forwarding.versions.members(preventing: .effectOptions).isEmpty
     }
@@ -77,9 +82,10 @@ extension ApplicationRunner {
         ? .init(attempt: number, pause: pause ?? 0, givesUp: givesUp) : nil)
   }
 
-  /// Encodes the value of a handler, if a completion can use it.
+  /// Encodes the value that a handler returned; `nil` if there is none, or no completion to use it.
   ///
-  /// The effect has succeeded even if that fails, and must not be repeated. So only the value is lost.
+  /// A value that is too large or fails to encode is dropped, with an error in the log output. The
+  /// effect has still succeeded, and must not be repeated.
   private func encode(
     _ value: (any Encodable & Sendable)?, of attempt: Attempts.Attempt,
     in application: ApplicationService

@@ -2,35 +2,36 @@ package import Raft
 import RaftCollections
 import RaftCoordination
 
-/// Pending side effects, for operators: those with the most failures, and then the oldest.
+/// A list of pending side effects for operators, sorted by most failures and then by age.
 ///
-/// Names and contents are cut short, so the size of a list depends only on the number of its effects.
+/// Names and contents are truncated, so the size of a list is bounded by the number of its effects.
 package struct EffectList: Hashable, Sendable, Codable {
   package struct Effect: Hashable, Sendable, Codable {
     package let id: String
-    /// The beginning of the effect, as text.
+    /// The effect as text, truncated.
     package let content: String
     package let failureCount: Int
     package let lastFailure: String?
-    /// `nil` before the first failure.
+    /// When the next retry is due; `nil` before the first failure, and if no retry follows.
     package let nextAttempt: Timestamp?
-    /// Whether the log has the beginning of an attempt, but not its end.
+    /// Whether the log records the start of an attempt, but not its end.
     package let isRunning: Bool
-    // Release 0.5.0 lacks the following.
+    // Responses from release 0.5.0 lack the following properties.
     package var name: String?
     package var queue: String?
     package var attemptsMax: Int?
     package var isGivenUp: Bool?
   }
 
+  /// The numbers of side effects in one queue.
   package struct Queue: Hashable, Sendable, Codable {
-    /// On a host, it follows the name of its group and a slash.
+    /// The queue's name, prefixed on a host with the name of its group and a slash.
     package let name: String
-    /// How many of its effects are still tried; the failing and the running ones are among them.
+    /// How many of the queue's effects are still being tried, including failing and running ones.
     package var count: Int = 0
     package var failingCount: Int = 0
     package var runningCount: Int = 0
-    /// `nil` from release 0.6.0.
+    /// How many of the queue's effects are given up; `nil` in a response from release 0.6.0.
     package var givenUpCount: Int?
 
     fileprivate var length: Int { self.count + (self.givenUpCount ?? 0) }
@@ -46,21 +47,23 @@ package struct EffectList: Hashable, Sendable, Codable {
     }
   }
 
-  /// A longer name of an effect or a queue is cut, and ends with an ellipsis.
+  /// The length at which the name of an effect or a queue is truncated with an ellipsis.
   private static let nameBytesMax: Int = 256
   private static let queuesMax: Int = 20
 
-  /// The longest ones; `nil` from release 0.5.0.
+  /// The longest queues; `nil` in a response from release 0.5.0.
   package var queues: [Queue]?
   package var effects: [Effect] = []
-  /// How many are pending, listed or not.
+  /// The number of all selected effects, including those that are not listed.
   package var count: Int = 0
-  /// How many of those have failed or are given up.
+  /// How many of the selected effects are being retried or are given up.
   package var failingCount: Int = 0
-  /// `nil` from release 0.6.0.
+  /// How many of the selected effects are given up; `nil` in a response from release 0.6.0.
   package var givenUpCount: Int?
 
-  /// Lists and counts the selected effects; it walks copies of the states, and so holds up no writer.
+  /// Counts the selected effects of these replicas, and lists at most `limit` of them.
+  ///
+  /// It iterates over copies of the states, so it does not block writers.
   package init(
     of applications: [ApplicationService], limit: Int,
     selection: EffectSelection = EffectSelection()
@@ -112,7 +115,7 @@ package struct EffectList: Hashable, Sendable, Codable {
     }
   }
 
-  /// Adds the list of another group; effects with equally many failures are then sorted by their IDs.
+  /// Merges in the list of another group; effects with equal failure counts are then sorted by ID.
   package mutating func merge(_ other: EffectList, limit: Int) {
     self.count += other.count
     self.failingCount += other.failingCount
@@ -125,6 +128,7 @@ package struct EffectList: Hashable, Sendable, Codable {
     self.effects = Array(effects.prefix(limit))
   }
 
+  /// Returns the queues with the most effects that are still being tried, longest first.
   private static func longest(_ queues: [Queue], limit: Int) -> [Queue] {
     let sorted: [Queue] = queues.sorted {
       ($1.count, $1.length, $0.name) < ($0.count, $0.length, $1.name)
@@ -132,6 +136,7 @@ package struct EffectList: Hashable, Sendable, Codable {
     return Array(sorted.prefix(min(limit, Self.queuesMax)))
   }
 
+  /// Truncates a name to ``nameBytesMax``, at the boundary of a Unicode scalar.
   private static func shortened(_ name: String) -> String {
     guard name.utf8.count > Self.nameBytesMax else { return name }
     var room: Int = Self.nameBytesMax

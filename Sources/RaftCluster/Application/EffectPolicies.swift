@@ -1,48 +1,60 @@
 import Raft
 
-/// A queue of side effects, such as those for one receiver; a string is a queue with the defaults.
+/// A queue of side effects, such as those for one receiver.
 ///
-/// Queues take turns, so one that is slow holds up no other. They need not be created, and an empty one costs nothing.
+/// Queues take turns, so a slow one does not hold up the others. A queue need not be created, and
+/// an empty one costs nothing. A string literal stands for a queue with the default limits.
 public struct EffectQueue: Hashable, Sendable, ExpressibleByStringInterpolation {
-  /// Its name, which can be any text.
+  /// The queue's name, which can be any text.
   public var name: String
-  /// How many of its attempts may run at once; with 1, its effects run in the order in which they were asked for.
-  public var concurrency: Int
-  /// With so many of its effects pending, further ones are given up at once; `nil` for no limit.
+  /// How many of the queue's attempts may run at once.
   ///
-  /// They are also given up while a queue with a capacity holds more of the backlog than is still free.
+  /// With 1, its effects run in the order in which they were requested.
+  public var concurrency: Int
+  /// How many effects may be pending in the queue; `nil` for no limit.
+  ///
+  /// Further effects are given up at once. A queue with a capacity also gives up new effects while
+  /// it holds more of the backlog than is still free.
   public var capacity: Int?
 
   /// Describes a queue; give all its effects the same limits.
   public init(_ name: String, concurrency: Int = 2, capacity: Int? = nil) {
-    (self.name, self.concurrency, self.capacity) = (name, concurrency, capacity)
+    self.name = name
+    self.concurrency = concurrency
+    self.capacity = capacity
   }
 
   /// Describes a queue with the default limits.
   public init(stringLiteral name: String) { self.init(name) }
 }
 
-/// How often a side effect is tried, and after which pauses.
+/// The retry policy of a side effect: a limit of attempts, and exponential backoff with jitter.
 public struct EffectRetries: Hashable, Sendable {
-  /// After so many failed attempts it is given up; `nil` for never.
+  /// The number of failed attempts after which the effect is given up; `nil` to retry forever.
   public var attempts: Int?
-  /// The pause after the first failure, which doubles with each further one.
+  /// The retry delay after the first failure, which doubles with each further failure.
   public var pause: Duration
-  /// The longest pause; each gets up to a quarter more, so that retries spread out.
-  public var pauseMax: Duration
-  /// Whether the effect stays for an operator to retry or remove when it is given up, even if it has a completion.
+  /// The longest retry delay before jitter.
   ///
-  /// The completion is applied when the effect is given up, and again each time that a retry has ended. It is also
-  /// applied again if the last handler succeeds after its timeout.
+  /// Each delay is lengthened by up to a quarter, so that retries spread out.
+  public var pauseMax: Duration
+  /// Whether a given-up effect is kept for an operator to retry or remove, even if it has a
+  /// completion.
+  ///
+  /// The completion is applied when the effect is given up, and again each time that a retry has
+  /// ended. It is also applied again if the last handler succeeds after its timeout.
   public var keepsGivenUp: Bool = false
 
-  /// Creates a policy; the longest pause is by default five minutes, or the first pause if that is longer.
+  /// Creates a retry policy.
+  ///
+  /// By default, `pauseMax` is five minutes, or `pause` if that is longer.
   public init(attempts: Int? = nil, pause: Duration = .seconds(1), pauseMax: Duration? = nil) {
-    (self.attempts, self.pause) = (attempts, pause)
+    self.attempts = attempts
+    self.pause = pause
     self.pauseMax = pauseMax ?? max(pause, .seconds(300))
   }
 
-  /// Creates a policy that says whether an effect is kept when it is given up.
+  /// Creates a retry policy that also says whether a given-up effect is kept.
   public init(
     attempts: Int? = nil, pause: Duration = .seconds(1), pauseMax: Duration? = nil,
     keepsGivenUp: Bool
@@ -52,9 +64,9 @@ public struct EffectRetries: Hashable, Sendable {
   }
 }
 
-/// An error with which the handler of a side effect decides what follows the attempt.
+/// An error that the handler of a side effect throws to choose a retry delay, or to give up.
 public struct EffectFailure: Error, Hashable, Sendable, CustomStringConvertible {
-  /// What follows the attempt.
+  /// What follows the failed attempt: a retry after some delay, or giving up.
   enum Sequel: Hashable, Sendable {
     case usualPause
     case pause(Duration)
@@ -66,25 +78,25 @@ public struct EffectFailure: Error, Hashable, Sendable, CustomStringConvertible 
   public let description: String
   let sequel: Sequel
 
-  /// The attempt has failed, and the next one follows after this pause, unless it was the last.
+  /// Fails the attempt, and retries after this delay unless the attempts are used up.
   ///
-  /// A short pause uses up the attempts quickly. For a pause that a receiver asks for, use
+  /// A short delay uses up the attempts quickly. For a delay that a receiver asks for, use
   /// ``retry(afterAtLeast:_:)``.
   public static func retry(after pause: Duration, _ reason: String) -> EffectFailure {
     EffectFailure(description: reason, sequel: .pause(pause))
   }
 
-  /// The attempt has failed, and the next one follows after this pause, or after that of the policy if it is longer.
+  /// Fails the attempt, and retries after this delay or the policy's, whichever is longer.
   public static func retry(afterAtLeast pause: Duration, _ reason: String) -> EffectFailure {
     EffectFailure(description: reason, sequel: .pauseAtLeast(pause))
   }
 
-  /// The attempt has failed, and no other can succeed.
+  /// Fails the attempt and gives the effect up, because no retry can succeed.
   public static func giveUp(_ reason: String) -> EffectFailure {
     EffectFailure(description: reason, sequel: .givingUp)
   }
 
-  /// The pause that replaces this one of the effect's policy; `nil` if that holds.
+  /// Returns the retry delay to use instead of the policy's; `nil` if the policy's delay applies.
   func pause(insteadOf usual: Duration) -> Duration? {
     switch self.sequel {
     case .pause(let pause): pause
@@ -95,16 +107,19 @@ public struct EffectFailure: Error, Hashable, Sendable, CustomStringConvertible 
 }
 
 extension Duration {
-  /// The nanoseconds of a pause or an interval; `nil` unless it is from a millisecond to a hundred years.
+  /// The duration in nanoseconds, if it is a valid retry delay or timer interval; otherwise `nil`.
+  ///
+  /// Valid durations range from a millisecond to a hundred years.
   var asInterval: UInt64? {
     Duration.milliseconds(1)...Self.intervalMax ~= self ? UInt64(self.nanoseconds) : nil
   }
 
+  /// The longest valid retry delay or timer interval, about a hundred years.
   static let intervalMax = Duration.seconds(100 * 366 * 86400)
 }
 
 extension EffectOptions {
-  /// The rule that a policy breaks; `nil` if it is valid.
+  /// Returns the rule that a queue or a retry policy violates; `nil` if both are valid.
   static func violation(by queue: EffectQueue?, _ retries: EffectRetries) -> String? {
     let counts: [(count: Int?, subject: String)] = [
       (queue?.concurrency, "concurrency"), (queue?.capacity, "capacity"),
@@ -119,7 +134,7 @@ extension EffectOptions {
     return nil
   }
 
-  /// Creates the options of a policy, with the nearest valid value for each that is not valid.
+  /// Creates the stored form of an effect's name, queue and retry policy, clamping invalid values.
   init(_ name: String?, _ queue: EffectQueue?, _ retries: EffectRetries) {
     func count(_ count: Int?) -> UInt32 { UInt32(clamping: max(count ?? .max, 1)) }
     func interval(_ pause: Duration) -> UInt64 {
@@ -136,7 +151,7 @@ extension EffectOptions {
     self.keepsGivenUp = retries.keepsGivenUp
   }
 
-  /// The size of its texts and its completion.
+  /// The combined size of the name, the queue's name and the encoded completion.
   var byteCount: Int {
     (self.name?.utf8.count ?? 0) + (self.queue?.utf8.count ?? 0) + (self.completion?.count ?? 0)
   }

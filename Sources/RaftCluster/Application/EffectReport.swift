@@ -1,32 +1,41 @@
-/// How an attempt to perform a side effect has ended.
+/// The outcome of an attempt of a side effect, in the form in which it enters the log.
+///
+/// A report can also end an effect without an attempt, as when an operator removes it.
 package struct EffectReport: Hashable, Sendable {
+  /// The failure of an attempt whose start is in the log, but whose end was never reported.
   static let interruption = "its server has crashed or lost the leadership during the attempt"
-  /// Takes back an interruption: the former leader has given up its place in good order.
+  /// The failure of an attempt that a planned leadership transfer cut short; it is not counted.
   static let handover = "its server has handed over the leadership"
+  /// The failure of an effect whose queue exceeds its capacity, or its share of the backlog.
   static let fullQueue = "its queue is full"
+  /// The failure that the completion of a cancelled effect sees.
   static let cancellation = "it was cancelled"
 
-  /// What release 0.5.0 cannot say about a failure.
+  /// Details of a failure that say what happens next; release 0.5.0 cannot read them.
   package struct Verdict: Hashable, Sendable {
-    /// Stands for no attempt: an operator gives the effect up.
+    /// The verdict with which an operator gives an effect up; it belongs to no attempt.
     static let removal = Verdict(attempt: .max, pause: 0, givesUp: true)
 
-    /// The number of the attempt, so that a repeated or late report counts no second failure.
+    /// The number of the attempt, so that a repeated or late report is not counted as another
+    /// failure.
     package let attempt: UInt32
-    /// In nanoseconds; 0 for the pause of the effect's policy.
+    /// The retry delay in nanoseconds; 0 to use the effect's retry policy.
     package let pause: UInt64
+    /// Whether the effect is given up, however many attempts it has left.
     package let givesUp: Bool
 
     package init(attempt: UInt32, pause: UInt64, givesUp: Bool) {
-      (self.attempt, self.pause, self.givesUp) = (attempt, pause, givesUp)
+      self.attempt = attempt
+      self.pause = pause
+      self.givesUp = givesUp
     }
   }
 
   package let effect: Stamp
-  /// `nil` if the effect is done, or shall be removed.
+  /// Why the attempt failed; `nil` if it succeeded, or if the effect is simply to be removed.
   package let failure: String?
   package let verdict: Verdict?
-  /// What the handler has returned for the completion, encoded.
+  /// The encoded value that the handler returned for the completion, if any.
   let value: [UInt8]?
 
   package init(_ effect: Stamp, failure: String?, verdict: Verdict? = nil) {
@@ -44,6 +53,7 @@ package struct EffectReport: Hashable, Sendable {
     self.value = value
   }
 
+  /// The envelope that carries the report, in the oldest format that can express it.
   var envelope: WriteEnvelope {
     if let value { return WriteEnvelope(.application(.success(self.effect, value))) }
     if let verdict {

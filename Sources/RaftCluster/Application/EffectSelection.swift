@@ -1,15 +1,16 @@
 import Raft
 import RaftCoordination
 
-/// The side effects that an operator means: those that meet all of its conditions.
+/// An operator's filter for side effects; an effect must meet all of its conditions.
 ///
-/// Servers ignore unknown fields. A further condition therefore needs new service calls, or an older server would
-/// remove more than it was asked to.
+/// Servers ignore unknown fields. A new condition therefore needs new service calls, or an older
+/// server would remove more effects than it was asked to.
 package struct EffectSelection: Hashable, Sendable, Codable {
-  /// The name of their queue, without that of a group; `nil` for any queue, or none.
+  /// The name of the effects' queue, without a group prefix; `nil` matches all effects.
   package var queue: String?
-  /// The name that their operation has given them; `nil` for any name, or none.
+  /// The name that an operation gave the effects; `nil` matches all effects.
   package var name: String?
+  /// Whether only effects that are given up match.
   package var isOnlyGivenUp: Bool
 
   package init(queue: String? = nil, name: String? = nil, isOnlyGivenUp: Bool = false) {
@@ -18,7 +19,8 @@ package struct EffectSelection: Hashable, Sendable, Codable {
     self.isOnlyGivenUp = isOnlyGivenUp
   }
 
-  /// Names are compared by their bytes, as the replicated state compares them.
+  /// Returns whether the effect matches; names are compared byte by byte, as in the replicated
+  /// state.
   func includes(_ effect: SideEffect) -> Bool {
     (!self.isOnlyGivenUp || effect.phase == .givenUp)
       && Self.matches(self.queue, effect.options?.queue)

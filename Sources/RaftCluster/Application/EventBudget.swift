@@ -3,22 +3,23 @@ import RaftCollections
 import RaftConcurrency
 import Synchronization
 
-/// Limits the memory of the events of all groups of a host.
+/// Limits the total memory of the events that all groups of a host keep.
 ///
-/// Each group keeps its newest events, also while it is idle, so thousands of groups would keep gigabytes.
-/// The groups therefore report each change of their events' size. When the total exceeds the limit, the
-/// group that notices drops the oldest events of the host, whichever groups they belong to. So idle groups
-/// give way to active ones, and subscribers of all groups may be absent for equally long.
+/// Each group keeps its newest events, even while it is idle, so thousands of groups could keep
+/// gigabytes. The groups therefore report every change in the size of their events. When the total
+/// exceeds the limit, the group that notices drops the host's oldest events, whichever groups they
+/// belong to. So idle groups give way to active ones, and the subscribers of all groups can be
+/// absent for equally long.
 ///
-/// Once no group is applying an entry, the events take at most ``bytesMax``. A replica may drop events
-/// whenever it likes, since only subscribers read them, and those notice a gap.
+/// Invariant: while no group is applying an entry, the events take at most ``bytesMax``. Dropping
+/// events is always safe, because only subscribers read them, and they detect the gap.
 package final class EventBudget: Sendable {
   /// A group whose events count; the budget does not keep it alive.
   private struct Member: Sendable {
     weak var service: ApplicationService?
   }
 
-  /// The oldest event of a group.
+  /// A group with the time of its oldest event, ordered by that time.
   private struct Oldest: Comparable {
     let time: Timestamp
     let number: UInt64
@@ -33,7 +34,8 @@ package final class EventBudget: Sendable {
     }
   }
 
-  /// Dropping looks at all groups, so it frees one part in so many of the limit beyond the excess.
+  /// Each pass frees `bytesMax / slackDivisor` more than necessary, because it must visit all
+  /// groups.
   private static let slackDivisor: Int = 64
 
   package let bytesMax: Int
@@ -47,7 +49,7 @@ package final class EventBudget: Sendable {
   /// The memory that the events of all groups take.
   package var byteCount: Int { self.total.load(ordering: .sequentiallyConsistent) }
 
-  /// A number that no other group has had.
+  /// Returns a number for a new group, which no other group has had.
   func nextNumber() -> UInt64 { self.lastNumber.add(1, ordering: .relaxed).newValue }
 
   /// Adds a group that has no events yet.
@@ -55,21 +57,25 @@ package final class EventBudget: Sendable {
     self.members.withLock { $0[number] = Member(service: service) }
   }
 
-  /// Forgets a group, whose events take so many bytes.
+  /// Removes a group, and subtracts the size of its events from the total.
   func remove(_ number: UInt64, releasing bytes: Int) {
     self.members.withLock { $0[number] = nil }
     self.count(-bytes)
   }
 
-  /// Notes that the events of a group have grown by so many bytes, or shrunk.
+  /// Adds a change in the size of a group's events to the total; it is negative if they have
+  /// shrunk.
   func count(_ bytes: Int) {
     guard bytes != 0 else { return }
     self.total.add(bytes, ordering: .sequentiallyConsistent)
   }
 
-  /// Drops events if they exceed the limit, unless another thread does; hold no lock of a group.
+  /// Drops events while the total exceeds the limit, unless another thread is already doing so.
+  ///
+  /// The caller must not hold the lock of any group.
   func enforce() {
-    // Looking again finds the events of the threads that have left the work to this one.
+    // Check again after each pass, since other threads may have added events and left the work to
+    // this one.
     while self.byteCount > self.bytesMax,
       !self.isDropping.exchange(true, ordering: .sequentiallyConsistent)
     {
@@ -80,7 +86,7 @@ package final class EventBudget: Sendable {
     }
   }
 
-  /// Returns whether it has found any event to drop.
+  /// Drops the host's oldest events to free this many bytes, and returns whether it dropped any.
   private func dropOldestEvents(freeing bytes: Int) -> Bool {
     var queue = PriorityQueue<Oldest>()
     for (number, member) in self.members.withLock({ $0 }) {

@@ -54,7 +54,7 @@ public struct EventSequence<Event: Decodable & Sendable>: AsyncSequence, Sendabl
     (self.first, self.source) = (position, source)
   }
 
-  /// The same events without those that this build cannot decode, such as new cases of an enum.
+  /// This sequence without the events that this build cannot decode, such as new cases of an enum.
   ///
   /// - Parameter report: Gets the error for each of them.
   public func skippingUnknown(_ report: @escaping @Sendable (ClusterError) -> Void = { _ in })
@@ -72,18 +72,19 @@ public struct EventSequence<Event: Decodable & Sendable>: AsyncSequence, Sendabl
 }
 
 extension ApplicationRunner {
-  /// The position of the last event of all writes that any server has acknowledged.
+  /// Returns the position of the last event, as of all writes that any server has acknowledged.
   package func eventPosition(within limit: Duration) async throws(ClusterError) -> EventPosition {
     try await self.current(within: limit).read { $0.events.last }
   }
 
-  /// Waits until this replica has the actions of all writes that any server has acknowledged.
+  /// Waits until this replica has applied the actions of all writes that any server has
+  /// acknowledged.
   func current(within limit: Duration) async throws(ClusterError) -> ApplicationService {
-    let (application, deadline) = (
-      try self.requireApplication(), self.node.clock.deadline(in: limit)
-    )
+    let application = try self.requireApplication()
+    let deadline = self.node.clock.deadline(in: limit)
     let last = try await self.node.read(.linearizable, retryingFor: limit) { _ in
-      // A leader of release 0.5.0 is in no hurry to confirm a timer that has asked for nothing.
+      // Wait only for commands that requested actions. A leader of release 0.5.0 may take long to
+      // confirm a timer whose command requested none.
       application.read { $0.unconfirmed.causes.last { $0.actions != [] }?.index }
     }
     while let last, case let signal = application.signal(for: .readers),
@@ -97,11 +98,12 @@ extension ApplicationRunner {
     return application
   }
 
-  /// Waits for the events after a position, and returns at least one; none only if it is cancelled.
+  /// Waits for the next events after a position; the result is empty only if the task is cancelled.
   package func events(after position: EventPosition) async throws(ClusterError) -> [EncodedEvent] {
     let application = try self.requireApplication()
     if let events = try await application.events(after: position) { return events }
-    // This replica is behind the one that gave out the position, or none has given it out.
+    // Either this replica lags the one that issued the position, or no replica issued it. Catch up
+    // to find out which.
     do { _ = try await self.eventPosition(within: .seconds(10)) } catch {
       guard Task.isCancelled else { throw error }
       return []

@@ -4,28 +4,33 @@ import RaftConcurrency
 import RaftCoordination
 import RaftSessions
 
-/// One pass over the side effects that are given up, which retries or removes the selected ones.
+/// A cursor over the given-up side effects (dead letters), which retries or removes the selected
+/// ones.
 ///
-/// The pass takes the effects in the order in which they were asked for, and a retry does not change that order. So it
-/// meets each effect once, even one that is given up again at once, and an ordered queue gets its oldest effect back
-/// first. It leaves out the effects that are asked for after its beginning, so it always ends.
+/// The pass visits effects in the order of their requests, and a retry does not change that order.
+/// So it visits each effect once, even one that is given up again at once, and an ordered queue
+/// gets its oldest effect back first. It ignores effects that are requested after it has begun, so
+/// it always ends.
 ///
-/// A pass is carried out in slices. This value is all that lasts from one slice to the next, so no server remembers a
-/// pass, and any replica can continue it.
+/// A pass runs in slices of about a second. This value is the only state between slices, so no
+/// server has to remember a pass, and any replica can continue it.
 package struct GivenUpPass: Hashable, Sendable, Codable {
+  /// What the pass does to each selected effect.
   package enum Change: Hashable, Sendable, Codable {
     case retry, removal
   }
 
   package let change: Change
   package let selection: EffectSelection
-  /// The order of the first effect that it has not looked at.
+  /// The sequence number from which the pass continues.
   fileprivate var next: UInt64 = 0
-  /// The order of the last effect that it will look at; `nil` before the first slice.
+  /// The highest sequence number that the pass visits; `nil` until its first batch fixes that.
   fileprivate var last: UInt64?
-  /// The hashes of the queues that have stayed nearly full; it leaves out their effects, so that others get their turn.
+  /// The hashed names of the queues that stayed nearly full.
+  ///
+  /// The pass skips their remaining effects, so that it can reach those of other queues.
   fileprivate var skippedQueues: Set<UInt64> = []
-  /// Why it has left out the first of these queues; the pass ends with this error.
+  /// The error for the first skipped queue, with which the pass ends.
   fileprivate var shortfall: ClusterError?
 
   package init(_ change: Change, queue: String?, name: String?) {
@@ -33,27 +38,27 @@ package struct GivenUpPass: Hashable, Sendable, Codable {
     self.selection = EffectSelection(queue: queue, name: name, isOnlyGivenUp: true)
   }
 
-  /// What a slice has done.
+  /// The result of one slice of a pass.
   package struct Slice: Hashable, Sendable, Codable {
-    /// How many effects it has changed; after an unknown outcome there may be more.
+    /// How many effects the slice retried or removed; after an unknown outcome, there may be more.
     package var count: Int = 0
-    /// `nil` if the pass is complete, or has failed.
+    /// The pass with which to continue; `nil` if it is complete or has failed.
     package var rest: GivenUpPass?
     package var failure: ClusterError?
 
     package init(rest: GivenUpPass) { self.rest = rest }
   }
 
-  /// The next writes of a pass.
+  /// The writes that a pass submits together.
   fileprivate struct Batch {
     var envelopes: [WriteEnvelope] = []
-    /// The pass after these writes; `nil` if they are its last.
+    /// The pass with which to continue after these writes; `nil` if they are the last.
     var rest: GivenUpPass?
     /// Why the next effect cannot be retried yet.
     var obstacle: Obstacle?
   }
 
-  /// What is nearly full.
+  /// A limit that is nearly reached, so that no further effect may be retried for now.
   fileprivate enum Obstacle {
     case backlog
     case queue(String)
@@ -73,14 +78,14 @@ package struct GivenUpPass: Hashable, Sendable, Codable {
     Array(name.utf8).withUnsafeBytes(Fingerprint.of)
   }
 
-  /// Leaves out the further effects of a queue that stays nearly full; a full backlog ends the pass.
+  /// Skips the remaining effects of a queue that stays nearly full; throws if the backlog does.
   fileprivate mutating func avoid(_ obstacle: Obstacle) throws(ClusterError) {
     guard case .queue(let name) = obstacle else { throw obstacle.error }
     self.skippedQueues.insert(Self.hash(ofQueue: name))
     self.shortfall = self.shortfall ?? obstacle.error
   }
 
-  /// Chooses at most so many effects, from a copy of the state.
+  /// Chooses the next `countMax` effects at most, and stops early at one that has an obstacle.
   fileprivate func nextBatch(of countMax: Int, in state: ApplicationState, backlogMax: Int) -> Batch
   {
     var batch = Batch()
@@ -115,9 +120,11 @@ package struct GivenUpPass: Hashable, Sendable, Codable {
     return batch
   }
 
-  /// Retries leave a quarter of the backlog to new effects, and of the capacity and share of a queue that has one.
+  /// Returns what keeps an effect from being retried now, if anything.
   ///
-  /// Otherwise operations would be rejected, or their effects given up, until the retried ones are done.
+  /// Retries leave a quarter of the backlog free for new effects. In a queue with a capacity, they
+  /// also leave a quarter of that capacity and of the queue's share. Otherwise new operations would
+  /// be rejected, or their effects given up, until the retried effects are done.
   private static func obstacle(
     toRetrying effect: SideEffect, in state: ApplicationState, backlogMax: Int
   ) -> Obstacle? {
@@ -131,10 +138,14 @@ package struct GivenUpPass: Hashable, Sendable, Codable {
   }
 }
 
-/// The size of the batches of a pass, which keeps the wait of the writers behind a batch short.
+/// Adapts the size of a pass's batches, so that the writes after a batch do not wait long.
+///
+/// The size doubles after a fast batch, and halves after a slow one.
 private struct BatchSize {
   private static let countMin: Int = 32
-  /// How much longer than the quickest batch another may take; the quickest one stands for the network and the disk.
+  /// By how much a batch may exceed the fastest one before it counts as slow.
+  ///
+  /// The fastest batch approximates the fixed latency of the network and the disk.
   private static let delayMax: Duration = .milliseconds(50)
 
   private let countMax: Int
@@ -146,6 +157,7 @@ private struct BatchSize {
     self.count = min(Self.countMin, countMax)
   }
 
+  /// Adjusts the size, given how long the last batch took.
   mutating func adapt(to duration: Duration) {
     let quickest: Duration = min(self.quickest ?? duration, duration)
     let count: Int = duration - quickest > Self.delayMax ? self.count / 2 : self.count * 2
@@ -155,7 +167,9 @@ private struct BatchSize {
 }
 
 extension ApplicationRunner {
-  /// Carries out a whole pass, and returns how many effects it has changed; the limit holds for each slice.
+  /// Runs a pass to its end, and returns how many effects it retried or removed.
+  ///
+  /// The time limit applies to each slice separately.
   package func complete(_ pass: GivenUpPass, within limit: Duration) async throws(ClusterError)
     -> Int
   {
@@ -173,7 +187,10 @@ extension ApplicationRunner {
     return count
   }
 
-  /// Continues a pass for about a second, one batch at a time; it fails if it makes no progress within the limit.
+  /// Runs one slice of a pass: one batch after another, for about a second.
+  ///
+  /// If it can write nothing within the limit, it skips the queue that is in the way, or else
+  /// fails.
   package func advance(_ pass: GivenUpPass, within limit: Duration) async -> GivenUpPass.Slice {
     let clock: any NodeClock = self.node.clock
     let deadline: Deadline = clock.deadline(in: limit)
@@ -209,7 +226,7 @@ extension ApplicationRunner {
     return slice
   }
 
-  /// Returns how many of the batch's effects were still there when it was applied.
+  /// Writes a batch, and returns how many of its entries had an effect.
   private func write(
     _ batch: GivenUpPass.Batch, of change: GivenUpPass.Change, to application: ApplicationService,
     until deadline: Deadline

@@ -1,21 +1,24 @@
 package import Raft
 import RaftConcurrency
 
-/// Limits the log lines about failures that repeat, for all replicas of a server or host.
+/// Rate-limits the log output about repeated failures, for all replicas of a server or host.
 ///
-/// A receiver that is down fails each attempt of each effect, which would fill the disk with equal lines.
-/// So the first line with a message begins a minute, in which that message is written once for each group,
-/// queue and reason, up to a limit for each group and one for all. The other lines are counted. When the minute is
-/// over, the last of them is written, with their number in the field `occurrences`. A line that is the only
-/// record of an item is written once for each item, up to a much higher limit.
+/// A receiver that is down fails every attempt of every effect, which would fill the disk with
+/// identical lines. So the first line with a given message opens a window of one minute. Within it,
+/// the message is written once for each combination of group, queue and reason, up to a limit per
+/// group and an overall limit. The other lines are only counted. When the window ends, the last of
+/// them is written, with their number in the field `occurrences`.
 ///
-/// So the lines of a minute, and the memory that they take here, have a limit, whatever the number of
+/// A line can also be the only record of an *item*, such as a timer whose command failed. Such
+/// lines are written once per item, up to a much higher limit.
+///
+/// Invariant: the lines per minute and the memory used here are bounded, whatever the number of
 /// failures, reasons or groups.
 package final class LogThrottle: Sendable {
-  /// Writes a line, with the fields of its replica.
+  /// Writes a line to the log output, adding the fields of its replica.
   package typealias Destination = @Sendable (NodeLogger.Level, String, [String: Any]) -> Void
 
-  /// What tells lines with the same message apart.
+  /// The properties that distinguish lines with the same message.
   private struct Subject: Hashable {
     let group: String?
     let queue: String?
@@ -24,13 +27,13 @@ package final class LogThrottle: Sendable {
     let topic: String?
   }
 
-  /// The last of the lines that were left out.
+  /// The last suppressed line of a window, which becomes the window's summary.
   private struct Omission: Sendable {
     let level: NodeLogger.Level
     let message: String
     let fields: [String: String]
     let destination: Destination
-    /// The number of all those lines, and the totals of their ``LogThrottle/summedFields``.
+    /// The number of suppressed lines, and the totals of their ``LogThrottle/summedFields``.
     let totals: [String: Int]
 
     func write() {
@@ -39,13 +42,13 @@ package final class LogThrottle: Sendable {
     }
   }
 
-  /// The lines with one message since the first of them.
+  /// The written and the suppressed lines with one message, during one minute.
   private struct Window {
     let end: Instant
     var written: Set<Subject> = []
     var omission: Omission?
 
-    /// Returns whether a line is to be written, and then notes it.
+    /// Returns whether a line should be written, and records its subject if so.
     mutating func admit(_ subject: Subject) -> Bool {
       let hasRoom: Bool =
         if subject.item != nil {
@@ -58,25 +61,31 @@ package final class LogThrottle: Sendable {
     }
   }
 
-  /// How many lines with one message are written in a window, besides the summary.
+  /// How many lines with one message are written per window, not counting the summary.
   package static let linesMax: Int = 30
-  /// How many of those one group gets, so that it cannot hide the failures of the others.
+  /// How many of a window's lines one group may write, so that it cannot hide the failures of
+  /// others.
   package static let groupLinesMax: Int = 5
-  /// The limit for lines about items.
+  /// How many lines with one message are written per window if they name items.
   package static let itemLinesMax: Int = 1000
-  /// The fields that count something.
+  /// The numeric fields that a summary adds up over the suppressed lines.
   private static let summedFields: [String] = ["count", "dropped"]
   private static let windowDuration: Duration = .seconds(60)
 
   private let clock: any NodeClock
-  /// By their messages, which are fixed phrases.
+  /// The open windows by message; messages are fixed phrases, so their number is bounded.
   private let windows = Guarded<[String: Window]>([:])
 
   package init(clock: any NodeClock) { self.clock = clock }
 
-  /// Writes a line or counts it; its item, or else its fields `queue` and `reason`, say whether it repeats one of its group.
+  /// Writes a line, or only counts it if it is a repetition or exceeds a limit.
   ///
-  /// - Parameter topic: What else tells lines apart, within the same limits as their reasons.
+  /// A line repeats another if they have the same message, group, topic, item and field `queue`.
+  /// Lines without an item must also have the same field `reason`.
+  ///
+  /// - Parameters:
+  ///   - item: Identifies what has failed, if this line is the only record of it.
+  ///   - topic: A further distinction between lines, which does not raise the limits.
   package func log(
     _ level: NodeLogger.Level, _ message: String, _ fields: [String: Any], of group: String?,
     item: String?, topic: String? = nil, to destination: @escaping Destination
@@ -103,9 +112,9 @@ package final class LogThrottle: Sendable {
     if isWritten { destination(level, message, texts) }
   }
 
-  /// Ends the windows whose time is over, and sums up what they have left out; call it regularly.
+  /// Closes the windows that have expired, and writes their summaries; call it regularly.
   ///
-  /// - Parameter endsAll: Whether the others end too, since the server stops.
+  /// - Parameter endsAll: Whether to close all windows, because the server is stopping.
   package func writeSummaries(endsAll: Bool = false) {
     let now: Instant = self.clock.now()
     let omissions: [Omission] = self.windows.withLock { windows in

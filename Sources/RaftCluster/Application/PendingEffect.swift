@@ -1,31 +1,32 @@
 public import Raft
 import RaftCollections
 
-/// A side effect that is not performed yet.
+/// A side effect that has not been performed yet, or that has ended but is not removed yet.
 public struct PendingEffect<Effect: Sendable>: Sendable {
-  /// The ID that its handler gets.
+  /// The ID that the handler receives with the effect.
   public let id: String
   /// The effect; `nil` if this build cannot decode it.
   public let effect: Effect?
   /// How many attempts have failed.
   public let failureCount: Int
-  /// The error of the last of them; `nil` if none has failed.
+  /// The error of the last failed attempt; `nil` if none has failed.
   public let lastFailure: String?
-  /// The name that its operation has given it.
+  /// The name that the operation gave the effect; `nil` if it has none.
   public let name: String?
-  /// The name of its queue.
+  /// The name of the effect's queue; `nil` if it has none.
   public let queue: String?
-  /// When its pause ends; `nil` before the first failure, and if no attempt follows.
+  /// When the next retry is due; `nil` before the first failure, and if no attempt follows.
   public let nextAttempt: Timestamp?
-  /// Whether it has ended: it is given up and waits for an operator, or its completion is about to be applied.
+  /// Whether the effect is given up and waits for an operator, or waits for its completion to be
+  /// applied.
   public let hasEnded: Bool
 }
 
 extension ApplicationService {
-  /// The ID of a side effect, which differs between the groups of a host.
+  /// Returns the ID of a side effect; on a host, the group's name makes it unique among all groups.
   func id(of effect: Stamp) -> String { (self.name.map { "\($0)/" } ?? "") + effect.text }
 
-  /// `nil` unless the text could be the ID of one of its side effects.
+  /// Parses the ID of a side effect; `nil` if it is malformed or belongs to another group.
   func stamp(ofEffect id: String) -> Stamp? {
     id.split(separator: "/").last.flatMap(Stamp.init(text:)).flatMap {
       self.id(of: $0) == id ? $0 : nil
@@ -34,7 +35,7 @@ extension ApplicationService {
 }
 
 extension ApplicationRunner {
-  /// The oldest pending side effects, after all writes that any server has acknowledged.
+  /// Returns the oldest pending side effects, as of all writes that any server has acknowledged.
   package func pendingEffects<Effect: Decodable>(limit count: Int, within limit: Duration)
     async throws(ClusterError) -> [PendingEffect<Effect>]
   {

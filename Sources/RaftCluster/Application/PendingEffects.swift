@@ -2,39 +2,57 @@ import Raft
 import RaftCollections
 import RaftCoordination
 
-/// The side effects of a state, with their indexes.
+/// The side effects of an ``ApplicationState``, with the indexes and totals that are derived from
+/// them.
+///
+/// Scheduling, admission and status must not scan all effects. So every change that affects an
+/// index or a total goes through the subscript, which keeps them consistent with ``effects``.
 struct PendingEffects: Sendable {
-  /// Older ones of those that were given up are dropped, unless their policy keeps them.
+  /// How many given-up effects are retained before the oldest is dropped.
+  ///
+  /// Effects whose retry policy keeps them do not count.
   static let givenUpMax = 1000
-  /// The limit of the effects that their policy keeps; it is a rule of the log, and equal on all replicas.
+  /// The limit for the total ``SideEffect/keptLoad`` of the effects that their retry policy keeps.
+  ///
+  /// It affects what entries do, so it must be equal on all replicas.
   static let keptLoadMax: Int = 100_000
 
   private(set) var effects = SortedMap<Stamp, SideEffect>()
+  /// The effects that are still being tried, by the time of their next attempt.
   private(set) var attempts = SortedMap<Stamp, Stamp>()
+  /// The effects that have a name, by that name.
   private(set) var byName = SortedMap<Text, Stamp>()
-  /// All effects, in the order in which they were asked for.
+  /// All effects by sequence number, which is the order of their requests.
   private(set) var byOrder = SortedMap<UInt64, Stamp>()
-  /// By their order, without those that their policy keeps.
+  /// The given-up effects by sequence number, except those that their retry policy keeps.
   private(set) var givenUp = SortedMap<UInt64, Stamp>()
-  /// How many effects of each queue are still tried.
+  /// The number of effects in each queue that are still being tried.
   private(set) var queues = SortedMap<Text, Int>()
-  /// The loads of those that are still tried.
+  /// The load of the effects that are still being tried, by queue.
   private(set) var backlog = QueueLoads()
-  /// The loads of those that their policy keeps.
+  /// The load of the ended effects that their retry policy keeps, by queue.
   private(set) var kept = QueueLoads()
+  /// The number of ended effects that their retry policy keeps.
   private(set) var keptCount: Int = 0
-  /// How many of those that are still tried have failed before.
+  /// The number of effects that are still being tried, and have failed before.
   private(set) var retryCount: Int = 0
-  // The following is not replicated.
+  // The following properties are not replicated.
+  /// The approximate size of all effects, in bytes.
   private(set) var byteCount = 0
+  /// The approximate size of the effects in ``givenUp``, in bytes.
   private(set) var givenUpByteCount: Int = 0
+  /// Counts the changes through the subscript, so that a caller can detect that there were any.
   private(set) var changeCount = 0
-  /// The load at which this replica finds the ``backlog`` full.
+  /// The load at which this replica considers the ``backlog`` full.
   var backlogMax: Int = .max
-  /// The effects that have changed since the leader's ``Attempts`` last looked; `nil` if none follow them.
+  /// The effects that have changed since the leader's ``Attempts`` last read them.
+  ///
+  /// It is `nil` while no leader task is following the changes.
   var changed: [Stamp]?
+  /// The effects that were given up since the ``ApplicationService`` last took this summary.
   var losses: EffectLosses?
 
+  /// Accesses an effect, and updates all indexes and totals when it is set or removed.
   subscript(stamp: Stamp) -> SideEffect? {
     get { self.effects[stamp] }
     set {
@@ -46,14 +64,14 @@ struct PendingEffects: Sendable {
     }
   }
 
-  /// Notes that an attempt begins.
+  /// Records the start of an attempt, unless the effect is no longer being tried.
   mutating func begin(_ stamp: Stamp) {
     guard self.effects[stamp]?.phase == .tried else { return }
     self.effects[stamp]?.isBegun = true
     self.effects[stamp]?.standing = []
   }
 
-  /// Adds a new effect, and notes its ``SideEffect/Standing``.
+  /// Adds a new effect, and records its ``SideEffect/Standing``.
   mutating func add(_ effect: SideEffect, as stamp: Stamp, isUnattempted: Bool) {
     self[stamp] = effect
     var standing: SideEffect.Standing = isUnattempted ? .unattempted : []
@@ -61,7 +79,9 @@ struct PendingEffects: Sendable {
     self.effects[stamp]?.standing = standing
   }
 
-  /// Whether the effect's queue has a capacity and further effects, and holds too much of the backlog.
+  /// Returns whether the effect's queue holds more than its share of the backlog.
+  ///
+  /// That applies only to a queue that has a capacity and more than one effect.
   func isOverShare(queueOf effect: SideEffect) -> Bool {
     guard let options = effect.options, let queue = options.queue, options.capacity < .max
     else { return false }
@@ -69,7 +89,10 @@ struct PendingEffects: Sendable {
       && self.backlog.exceedsShare(queue, of: self.backlogMax)
   }
 
-  /// Whether the policy of an effect keeps it when it is given up, and it fits among those that are kept.
+  /// Returns whether the effect would be kept if it were given up now.
+  ///
+  /// Its retry policy must ask for that, and it must fit both ``keptLoadMax`` and its queue's share
+  /// of that limit.
   func wouldKeep(_ effect: SideEffect) -> Bool {
     guard effect.options?.keepsGivenUp == true else { return false }
     var loads: QueueLoads = self.kept
@@ -78,7 +101,7 @@ struct PendingEffects: Sendable {
       && !loads.exceedsShare(effect.options?.queue, of: Self.keptLoadMax)
   }
 
-  /// Removes an effect whose completion has been applied, unless it is kept.
+  /// Removes an effect whose completion has been applied, or marks it as given up if it is kept.
   mutating func finishCompletion(of stamp: Stamp) {
     guard var effect = self.effects[stamp], effect.isKept else {
       self[stamp] = nil
@@ -89,8 +112,10 @@ struct PendingEffects: Sendable {
     self[stamp] = effect
   }
 
+  /// Adds an effect to all indexes and totals, or removes it from them.
   private mutating func index(_ effect: SideEffect, as stamp: Stamp, isAdded: Bool) {
-    let (value, sign) = (isAdded ? stamp : nil, isAdded ? 1 : -1)
+    let value: Stamp? = isAdded ? stamp : nil
+    let sign: Int = isAdded ? 1 : -1
     self.byteCount += sign * effect.byteCount
     self.byOrder[effect.order] = value
     if let name = effect.options?.name { self.byName[Text(name)] = value }
@@ -113,7 +138,7 @@ struct PendingEffects: Sendable {
 }
 
 extension PendingEffects {
-  /// The effects in the order in which they were asked for; each is looked up only when it is reached.
+  /// The effects in the order of their requests, as a lazy sequence.
   var oldestFirst: some Sequence<(stamp: Stamp, effect: SideEffect)> {
     self.byOrder.values.compactMap { stamp in self.effects[stamp].map { (stamp, $0) } }
   }

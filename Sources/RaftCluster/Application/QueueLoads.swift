@@ -1,11 +1,12 @@
 import RaftCollections
 import RaftCoordination
 
-/// How much each queue of side effects holds of a room that all share.
+/// Tracks how much of a shared limit each queue of side effects uses, and decides its fair share.
 ///
-/// A fixed share would waste the room of few queues, and let many queues fill it. So a queue may hold as much as is
-/// still free: one gets half of the room, and two that grow together a third each. Some room always remains for the
-/// next queue. A queue with a sixteenth of the room is never blamed, since others must have filled it.
+/// Fixed shares would waste capacity when there are few queues, and let many queues exhaust it. So
+/// a queue may hold as much as is still free: a single queue gets half of the limit, and two that
+/// grow together get a third each. That leaves capacity for the next queue. A queue with at most a
+/// sixteenth of the limit never exceeds its share, since other queues must have used up the rest.
 struct QueueLoads: Sendable {
   private(set) var total: Int = 0
   private var byQueue = SortedMap<Text, Int>()
@@ -23,7 +24,7 @@ struct QueueLoads: Sendable {
     self.byQueue[queue] = sum > 0 ? sum : nil
   }
 
-  /// Whether a queue holds more than its share of a room of this size.
+  /// Returns whether a queue holds more than its share of the limit `room`.
   func exceedsShare(_ queue: String?, of room: Int) -> Bool {
     let load: Int = queue.map { self.byQueue[Text($0)] ?? 0 } ?? self.withoutQueue
     return load > max(room - self.total, room / 16)

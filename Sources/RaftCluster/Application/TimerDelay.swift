@@ -1,25 +1,25 @@
 import Raft
 import RaftConcurrency
 
-/// Lets the status say that a timer is late, although it has not failed, and why.
+/// Detects that a timer is late although it has not failed, so that the status can say why.
 ///
-/// The leader's ``TimerTask`` notes its next timer in each round. The status compares that with the clock, so it
-/// also finds a timer whose task is itself waiting.
+/// The leader's ``TimerTask`` records its next timer in each round. The status compares that record
+/// with the clock, so it finds a late timer even while the task itself is stuck.
 final class TimerDelay: Sendable {
-  /// A timer is late once it has been due under this leader for so long.
+  /// How long a timer must have been due under this leader to count as late.
   static let limit: Duration = .seconds(10)
 
   private struct State {
-    /// The next timer, and the instant from which it could fire.
+    /// The next timer, and the instant from which this leader could have fired it.
     var next: (due: Stamp, since: Instant, clock: any NodeClock)?
-    /// Since when there have been due timers without a break.
+    /// Since when there has always been at least one due timer.
     var dueSince: Instant?
     var obstacle: String?
   }
 
   private let state = Guarded(State())
 
-  /// Why the last attempt to fire timers has come to nothing; `nil` if that is not known.
+  /// Why the last attempt to fire timers failed; `nil` if no reason is known.
   var obstacle: String? {
     get { self.state.withLock { $0.obstacle } }
     set { self.state.withLock { $0.obstacle = newValue } }
@@ -31,9 +31,11 @@ final class TimerDelay: Sendable {
     return next.since + Self.limit <= next.clock.now() ? next.due : nil
   }
 
-  /// Notes the next timer; `nil` if there is none, or if this replica no longer leads.
+  /// Records the timer that should fire next.
   ///
-  /// - Parameter time: The cluster's time.
+  /// - Parameters:
+  ///   - due: The timer; `nil` if there is none, or if this replica no longer leads.
+  ///   - time: The cluster's current time.
   func noteNext(_ due: Stamp?, at time: Timestamp, on clock: any NodeClock) {
     let now: Instant = clock.now()
     self.state.withLock { state in
@@ -42,11 +44,12 @@ final class TimerDelay: Sendable {
         return
       }
       guard due.time <= time else {
-        // The task looks again within a minute.
+        // The wait can be capped, because the task records the timer again within a minute.
         state = State(next: (due, now + min(due.time - time, .seconds(3600)), clock))
         return
       }
-      // Its time may precede this leadership, or the write that has set it.
+      // The due time may precede this leadership, or the write that set the timer. So count the
+      // delay from `dueSince` at the earliest.
       let dueSince: Instant = state.dueSince ?? now
       state.dueSince = dueSince
       state.next = (due, dueSince + max(.zero, (now - dueSince) - (time - due.time)), clock)

@@ -1,16 +1,18 @@
 import Raft
 import RaftConcurrency
 
-/// Ends a batch of timers by the time that it is expected to take, where every replica runs their commands.
+/// Limits a batch of timers by its expected running time, when every replica runs the commands.
 ///
-/// Writes and reads wait for the whole batch, which cannot be cut once it is in the log. So the leader adds up
-/// what timers with the same names of commands took when they last ran. A timer with an unknown name counts as
-/// slow. A few quick runs say little about the next hundreds, so the number of timers with one name grows only
-/// step by step, and begins anew after each pause.
+/// Writes and reads wait for the whole batch, which cannot be cut short once it is in the log. So
+/// the leader estimates each timer from the last batch with commands of the same name. A name
+/// without a measurement counts as slow. A few fast runs say little about the next hundreds, so the
+/// number of timers with one name grows step by step, and starts small again after each idle
+/// period.
 ///
-/// A batch always takes its first timer. All others begin within ``timeMax``, if they are as quick as expected.
+/// Invariant: a batch always accepts its first timer. All others are expected to start within
+/// ``timeMax``.
 struct TimerPace {
-  /// How the timers with one name ran in the last batch that had any.
+  /// The measurement for one command name, from the last batch that contained it.
   private struct Sample {
     var count: Int
     var meanTime: Duration
@@ -23,9 +25,12 @@ struct TimerPace {
     fileprivate var expectedTime: Duration = .zero
   }
 
-  /// Each batch waits for its commit, so a much shorter time would lower the rate of timers.
+  /// The time budget of a batch.
+  ///
+  /// Each batch waits for its commit, so a much smaller budget would lower the throughput of
+  /// timers.
   static let timeMax: Duration = .milliseconds(50)
-  /// By this factor the number of timers with one name can grow from batch to batch.
+  /// The factor by which the number of timers with one name may grow from one batch to the next.
   private static let growth: Int = 4
 
   private var samples: [String: Sample] = [:]
@@ -42,7 +47,7 @@ struct TimerPace {
     return true
   }
 
-  /// Takes the times of those timers of a batch that have run.
+  /// Updates the estimates with the measured times of the batch's timers that have run.
   mutating func note(_ laps: [TimerStopwatch.Lap], of batch: Batch) {
     var totals: [String: (count: Int, time: Duration)] = [:]
     for lap in laps {
@@ -55,18 +60,20 @@ struct TimerPace {
     }
   }
 
-  /// Notes that no timer is due, so that the next ones begin with small batches.
+  /// Notes that no timer is due, so that the next timers start with small batches again.
   mutating func pause() {
     for index in self.samples.indices { self.samples.values[index].count = 1 }
   }
 }
 
-/// Measures the commands of timers for the leader's ``TimerPace``, and for the ``TimerTurns`` of its host.
+/// Measures how long the commands of timers take, for ``TimerPace`` and ``TimerTurns``.
 ///
-/// The time until a batch is applied includes its commit, and does not tell its timers apart. So whoever runs
-/// a command reports its beginning and its end. Commands are timed only while the leader waits for a batch, and by
-/// the node's clock, on which work takes no time in a test.
+/// The time until a batch is applied includes its commit, and does not distinguish its timers. So
+/// the code that runs a command reports its start and its end here. Commands are measured only
+/// while the leader waits for a batch. The stopwatch uses the node's clock, on which work takes no
+/// time in a test.
 final class TimerStopwatch: Sendable {
+  /// The running time of one timer's command.
   struct Lap: Sendable {
     let timer: Stamp
     let time: Duration
@@ -80,13 +87,15 @@ final class TimerStopwatch: Sendable {
 
   private let measurement = Guarded<Measurement?>(nil)
 
+  /// Starts collecting laps, and discards any earlier ones.
   func start(on clock: any NodeClock) {
     self.measurement.withLock { $0 = Measurement(clock: clock) }
   }
 
-  /// Returns the timers that have run since the start.
+  /// Stops collecting laps, and returns those since ``start(on:)``.
   func stop() -> [Lap] { self.measurement.withLock { $0.take()?.laps } ?? [] }
 
+  /// Marks the start of a timer's command; it does nothing while the stopwatch is stopped.
   func beginLap() {
     self.measurement.withLock { measurement in
       guard let now = measurement?.clock.now() else { return }
@@ -94,6 +103,7 @@ final class TimerStopwatch: Sendable {
     }
   }
 
+  /// Marks the end of a timer's command, and records the time since ``beginLap()``.
   func endLap(of timer: Stamp) {
     self.measurement.withLock { measurement in
       guard let start = measurement?.start.take(), let now = measurement?.clock.now() else {

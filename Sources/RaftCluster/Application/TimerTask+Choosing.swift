@@ -1,14 +1,16 @@
 import Raft
 import RaftCollections
 
-// Says which timers may fire.
+// Decides which timers may fire.
 extension TimerTask {
-  /// Whether the disks of the leader and of a majority take more data.
+  /// Whether the disks of the leader and of a majority have space for more data.
   var hasDiskRoom: Bool { self.runner.node.room.forGrowth > 0 }
 
-  /// Whether a timer whose command runs on every replica may fire although the disks are full.
+  /// Returns whether a timer may use the disk reserve, when every replica runs its command.
   ///
-  /// A recurring one has no end, and may find nothing to delete. So it leaves room for other deletions, as upkeep does.
+  /// Its command must free space. A recurring timer fires without end and may find nothing to
+  /// delete, so it gets only the part of the reserve for upkeep, and leaves the rest to other
+  /// deletions.
   func mayUseReserve(_ timer: ApplicationState.Timer, _ command: Machine.Command) -> Bool {
     let node: RaftNode<Machine> = self.runner.node
     guard Machine.freesSpace(command) else { return false }
@@ -16,9 +18,10 @@ extension TimerTask {
       || node.room.byteCount(for: .upkeep, reserveSize: node.disk.reserveSize) > 0
   }
 
-  /// The timers that may fire, in their order.
+  /// Returns the timers in due order, except those that are held or wait for the backlog of
+  /// effects.
   ///
-  /// - Parameter room: That in the backlog of effects.
+  /// - Parameter room: How many more side effects fit into the backlog.
   func candidates(in state: ApplicationState, room: Int)
     -> some Sequence<(key: Stamp, value: ApplicationState.Timer)>
   {
@@ -29,19 +32,21 @@ extension TimerTask {
       .filter { !held.contains($0.key) && $0.key != last }
   }
 
-  /// Returns the first of the candidates, and lets the ``TimerDelay`` know which timer should fire next.
+  /// Returns the first candidate, and tells the ``TimerDelay`` which timer should fire next.
   mutating func nextTimer(at time: Timestamp, room: Int) -> Stamp? {
     func first(in state: ApplicationState, room: Int) -> Stamp? {
       self.candidates(in: state, room: room).first { _ in true }?.key
     }
-    // The oldest one is no candidate if it waits for the backlog of effects.
+    // The oldest timer that is not held differs from the next one if it waits for the backlog of
+    // effects.
     let (oldest, next, lastNumber, unconfirmed): (Stamp?, Stamp?, UInt64, Timestamp?) =
       self.application.read { state in
         let oldest: Stamp? = first(in: state, room: 1)
         let next: Stamp? = room > 0 ? oldest : first(in: state, room: room)
         return (oldest, next, state.lastNumber, state.unconfirmed.causes.first?.time)
       }
-    // A completion or the next run of a timer may get no new number, but is not due before this.
+    // A completion, or the next run of a recurring timer, is added without a new sequence number,
+    // and so does not invalidate the cached search start. Neither can be due before this stamp.
     let settled = Stamp(time: min(self.settled, unconfirmed ?? self.settled), number: 0)
     self.held.noteHeld(before: min(oldest ?? settled, settled), lastNumber: lastNumber)
     let delay: TimerDelay = self.application.timerDelay
@@ -52,15 +57,17 @@ extension TimerTask {
     return next
   }
 
-  /// The pending timers that have ended this server repeatedly, by the names of their commands.
+  /// Returns the due timers that have repeatedly crashed this server, by the names of their
+  /// commands.
   ///
-  /// Other timers with such a command are likely to do the same, and wait too.
+  /// Other timers with such a command would probably crash it too, so they are held back as well.
   func fatalTimers() -> [String: Stamp] {
     guard let marker = self.runner.forwarding.applier.marker, marker.holdsCommands else {
       return [:]
     }
     var fatal: [String: Stamp] = [:]
-    let (now, buffer) = (self.runner.forwarding.now, self.application.buffer)
+    let now = self.runner.forwarding.now
+    let buffer = self.application.buffer
     for (due, timer) in self.application.read(\.timers).lazy.prefix(while: { $0.key.time <= now }) {
       guard let name = try? buffer.name(of: PayloadReader(timer.command)) else { continue }
       if marker.holds(command: due.number, named: name) { fatal[name] = due }
@@ -68,13 +75,18 @@ extension TimerTask {
     return fatal
   }
 
-  /// The command of a timer; throws if it must not enter the log.
+  /// Decodes the command of a timer.
+  ///
+  /// - Parameter fatal: The result of ``fatalTimers()``.
+  /// - Throws: If the timer must not enter the log, because its command cannot be decoded or may
+  ///   crash the server.
   func command(of timer: ApplicationState.Timer, fatal: [String: Stamp])
     throws(ClusterError) -> Machine.Command
   {
     let command: Machine.Command
     do {
-      // Every replica would pause at a command that it cannot decode.
+      // Decode before appending, because every replica would pause at an entry that it cannot
+      // decode.
       command = try Machine.decode(
         PayloadReader(timer.command).rejectingUnknownFields(of: Machine.self))
     } catch {

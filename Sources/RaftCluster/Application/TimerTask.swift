@@ -3,51 +3,79 @@ import RaftCollections
 import RaftConcurrency
 import Synchronization
 
-/// Logs each ``Confirmation`` and fires the timers, while its node leads and has such work.
+/// The leader's loop that logs each ``Confirmation`` and fires the timers that are due.
 ///
-/// It fires timers by entries that name them. Every replica then checks that the timer is pending and
-/// due, so an entry that is repeated, late or early does nothing. Callers wait for the timers that are in the
-/// log, so ``TimerPace`` limits the length of a batch, and ``TimerTurns`` the number of batches on a host.
+/// Timers must fire at the same log position on every replica, whatever their clocks say. So only
+/// the leader watches the time, and it fires a timer by appending an entry that names it. Each
+/// round first logs a confirmation if one is needed, so that the leader knows the timers of all
+/// earlier writes. It then appends a batch of due timers, or sleeps until there is work. The task
+/// exists only while its node leads and has such work.
+///
+/// Writes and reads wait for the timers that are already in the log. So ``TimerPace`` limits the
+/// length of a batch, and ``TimerTurns`` limits the number of batches on a host. Timers that fail
+/// wait in ``HeldTimers``.
+///
+/// Invariant: a timer's entry takes effect only if the timer is pending and due at that entry. So
+/// an entry that is repeated, stale or early does nothing.
 struct TimerTask<Machine: StateMachine> {
   private typealias Timers = [(key: Stamp, value: ApplicationState.Timer)]
 
-  /// So many rounds in a row that leave due timers behind make it begin ``ApplicationState/checksOrder``.
+  /// The ``lag`` at which the task turns on ``ApplicationState/checksOrder``, to allow larger
+  /// batches.
   private static var lagMax: Int { 64 }
-  /// New writes wait after so many rounds in a row in which writes have overtaken one timer.
+  /// After how many rounds in a row in which writes replace one due timer, new writes are held
+  /// back.
   private static var overtakingsMax: Int { 16 }
 
   let runner: ApplicationRunner<Machine>
   let application: ApplicationService
   let clock: any NodeClock
+  /// The timers that have failed, and wait for a retry.
   var held = HeldTimers()
   private var pace = TimerPace()
-  /// On a host: the turn that it has or waits for, and how long the commands in it have taken.
+  /// On a host, the turn that the task has or waits for, and how long the commands in it took.
   private var turn: (number: UInt64, time: Duration?)?
-  /// The time and the newest number of a timer when held timers were last released; `nil` after a round in which
-  /// no timer could fire.
+  /// The cluster's time and the state's `lastNumber` when held timers were last released.
+  ///
+  /// It is reset to `nil` after a round that made no progress.
   private var lastRelease: (time: Timestamp, number: UInt64)?
-  /// The timers through this one wait for room in the backlog of effects, and since when.
+  /// The last timer that was skipped because the backlog of effects is full, and when skipping
+  /// began.
+  ///
+  /// While the backlog stays full, the search for timers starts after it.
   private(set) var waiting: (last: Stamp, since: Instant)?
-  /// All commands from before this time are applied.
+  /// A time before which all commands are known to be applied; only timers due by then may fire.
   private(set) var settled = Timestamp.epoch
-  /// It falls when timers get in each other's way, down to the one that the log rejects.
+  /// The maximum number of timers in the next batch.
+  ///
+  /// It shrinks when timers of a batch neither fire nor fail, down to 1, which isolates a timer
+  /// that the log rejects.
   private var batchCount: Int
-  /// How many rounds in a row have found due timers with different times.
+  /// How many rounds in a row have found due timers with different due times.
   private var lag = 0
-  /// Whether it holds the timers that have failed under earlier leaders.
+  /// Whether the timers that failed under earlier leaders have been added to ``held``.
   private var hasInherited = false
+  /// The last single timer whose entry was rejected for lack of space, and how often in a row.
   private var rejections = (timer: Stamp?.none, count: 0)
+  /// The writes that last replaced a due timer, and in how many rounds in a row that timer was
+  /// replaced.
   private var overtakings = (by: ClosedRange<LogIndex>?.none, count: 0)
-  /// For how many rounds the writes have last waited.
+  /// For how many rounds writes were last held back; a longer hold makes the next one come later.
   private var gatedRounds = 0
+  /// How many rounds in a row have fired timers at one instant of a test's clock; see
+  /// ``isEndless()``.
   private var rounds = (count: 0, at: Timestamp.epoch)
+  /// The delay after a round that made no progress.
   private var backoff = Backoff(from: Outbox.tick, upTo: .seconds(1))
 
   init(_ runner: ApplicationRunner<Machine>, _ application: ApplicationService) {
-    (self.runner, self.application, self.clock) = (runner, application, runner.node.clock)
+    self.runner = runner
+    self.application = application
+    self.clock = runner.node.clock
     self.batchCount = runner.batchCountMax
   }
 
+  /// Runs rounds until the node stops leading, or has no timers and no unconfirmed commands left.
   mutating func run() async {
     defer {
       self.endTurn()
@@ -56,7 +84,8 @@ struct TimerTask<Machine: StateMachine> {
     while case let signal = self.application.signal(for: .timerTask),
       let leadership = self.application.nextRound()
     {
-      let (now, instant) = (self.runner.forwarding.now, self.clock.now())
+      let now = self.runner.forwarding.now
+      let instant = self.clock.now()
       self.settled = min(self.settled, now)
       self.endPauses(at: instant)
       let room = self.application.effectRoom
@@ -77,7 +106,7 @@ struct TimerTask<Machine: StateMachine> {
       if needsRecord { isMoving = await self.record(at: now, isBarrier: isBarrier, as: leadership) }
       if isMoving, due != nil {
         guard self.takeTurn(room: room) else {
-          // It goes on confirming meanwhile, since events and effects wait for that.
+          // Keep confirming while waiting for the turn, because events and effects depend on that.
           if !needsRecord { await self.runner.wait(for: signal, until: nil) }
           continue
         }
@@ -95,7 +124,8 @@ struct TimerTask<Machine: StateMachine> {
       guard !needsRecord, due == nil else { continue }
       self.pace.pause()
       let pauses = [self.held.next, nextRecord].compactMap { $0.map { $0 - instant } }
-      // Nothing signals that there is room again.
+      // Poll each second while the backlog or the disks are full, since no signal is certain to
+      // come.
       let pauseMax: Duration = .seconds(room > 0 && !self.held.awaitsRoom ? 60 : 1)
       var time: Timestamp? = now + pauses.reduce(pauseMax, min)
       time.lower(to: first)
@@ -103,7 +133,7 @@ struct TimerTask<Machine: StateMachine> {
     }
   }
 
-  /// Asks the host for a turn unless it has done so, and returns whether timers may fire.
+  /// Requests a turn from the host unless one is pending, and returns whether timers may fire now.
   private mutating func takeTurn(room: Int) -> Bool {
     guard let turns = self.runner.forwarding.shared?.timerTurns else { return true }
     let number: UInt64 =
@@ -112,7 +142,7 @@ struct TimerTask<Machine: StateMachine> {
     return turns.hasBegun(number)
   }
 
-  /// The name of the command of the next timer; empty if there is none.
+  /// Returns the name of the next timer's command; empty if there is none, or it cannot be decoded.
   private func firstName(room: Int) -> String {
     let command: [UInt8]? = self.application.read {
       self.candidates(in: $0, room: room).first { _ in true }?.value.command
@@ -120,11 +150,16 @@ struct TimerTask<Machine: StateMachine> {
     return command.flatMap { try? self.application.buffer.name(of: PayloadReader($0)) } ?? ""
   }
 
+  /// Ends or withdraws the task's turn on the host, if it has one.
   private mutating func endTurn() {
     guard let turn = self.turn.take() else { return }
     self.runner.forwarding.shared?.timerTurns?.end(turn.number, after: turn.time)
   }
 
+  /// Lets held or skipped timers be tried again, if the reason for their wait may be gone.
+  ///
+  /// That is so after an operator removed a timer, when the disks have space again, and after a
+  /// minute of waiting for the backlog of effects.
   private mutating func endPauses(at now: Instant) {
     if self.application.hasRemovedTimer.exchange(false, ordering: .relaxed) {
       self.held.resume(at: now)
@@ -133,11 +168,12 @@ struct TimerTask<Machine: StateMachine> {
     if let since = self.waiting?.since, since + .seconds(60) <= now { self.waiting = nil }
   }
 
-  /// Releases further held timers, once all timers that were due at the last release have had their turn.
+  /// Releases more held timers, once all timers that were due at the last release have been tried.
   ///
-  /// Held timers are older than the others, and so come first. A batch can end after one slow timer, so
-  /// with a release in each round the others would never fire. Timers that were set since then do not count,
-  /// even if their times are in the past, since there may be no end of them.
+  /// Held timers are older than the others, and so come first. A batch can end after one slow
+  /// timer, so with a release in every round the others would never fire. Timers that were set
+  /// since the last release do not delay the next one, even if their times are in the past, because
+  /// there may be no end to them.
   private mutating func releaseHeldTimers(at now: Instant, time: Timestamp, room: Int) {
     guard self.held.next != nil else { return }
     // The clock may have been set back.
@@ -152,11 +188,16 @@ struct TimerTask<Machine: StateMachine> {
     }
     guard self.held.release(at: now, atMost: self.runner.batchCountMax) else { return }
     self.lastRelease = (time, next.lastNumber)
-    // The released timers would otherwise pile up among those that wait for room, and all come first later.
+    // Restart the search. Otherwise the released timers would be skipped with those that wait for
+    // the backlog, pile up there, and later all come first.
     self.waiting = nil
   }
 
-  /// Logs a confirmation; writes that are in flight come before it, with the timers that they set.
+  /// Logs a confirmation if the cluster uses them, advances ``settled``, and returns whether that
+  /// worked.
+  ///
+  /// The writes in flight precede the confirmation in the log, so their timers are known
+  /// afterwards.
   private mutating func record(at now: Timestamp, isBarrier: Bool, as leadership: LeaderID) async
     -> Bool
   {
@@ -171,7 +212,8 @@ struct TimerTask<Machine: StateMachine> {
     }
     self.settled = now
     if !exchange(&self.hasInherited, with: true) {
-      // Those that have lacked room keep their order, and fail again if they still lack it.
+      // Do not hold timers that failed for lack of disk space. They keep their order, and fail
+      // again if the disks are still full.
       let failed: [Stamp] = self.application.read { state in
         state.failingTimers.keys.filter { state.timers[$0]?.failure?.lacksRoom == false }
       }
@@ -180,14 +222,17 @@ struct TimerTask<Machine: StateMachine> {
     return true
   }
 
-  /// Returns `false` if it has to pause before it tries again.
+  /// Chooses and fires one batch of due timers.
+  ///
+  /// - Returns: `false` if it made no progress, so that the task should back off.
   private mutating func fireDueTimers(as leadership: LeaderID) async -> Bool {
-    let (room, buffer) = (self.application.effectRoom, self.application.buffer)
+    let room = self.application.effectRoom
+    let buffer = self.application.buffer
     let count = room > 0 ? min(room, self.batchCount) : self.batchCount
     let hasDiskRoom: Bool = self.hasDiskRoom
     if hasDiskRoom { self.held.noteRoom() }
     var due = self.application.chooseTimers { state in
-      // A command that is not confirmed yet may have set an earlier timer.
+      // An unconfirmed command may have set an earlier timer, so choose none that is due after it.
       var end = state.unconfirmed.earliestSuccessor
       end.lower(to: state.unconfirmed.causes.first?.time)
       let last = min(self.settled, end ?? self.settled)
@@ -206,7 +251,8 @@ struct TimerTask<Machine: StateMachine> {
     }
     guard let time = due.first?.key.time else { return true }
     if await self.runner.clarifyOutcomes(of: due.map(\.key), as: leadership) { return true }
-    // Unless their order is checked, only timers of one instant go together, since each can set another.
+    // Each timer can set an earlier one than the next in the batch. Unless replicas check the
+    // order, a batch may therefore contain only timers with the same due time.
     let formerLag: Int = self.lag
     self.lag = due[due.count - 1].key.time > time ? self.lag + 1 : 0
     if self.lag > 0, self.runner.forwarding.runsCommandsOnEveryReplica,
@@ -223,17 +269,23 @@ struct TimerTask<Machine: StateMachine> {
       return true
     }
     let tried = await self.fire(due, hasDiskRoom: hasDiskRoom, as: leadership)
-    // Checking the order would not lengthen a batch that ends within one instant, so that is no lag.
+    // The batch ended early for another reason, so checking the order would not have lengthened it.
+    // Do not count this round as lag.
     if tried < due.count { self.lag = min(self.lag, formerLag) }
-    // After the rejection of one timer, the next confirmation shows whether to pause.
+    // `isTooLarge` resets `settled` when a single timer is rejected. Continue at once in that case:
+    // the next confirmation shows whether the log accepts anything.
     return self.noteOutcomes(of: due.prefix(tried)) || self.settled == .epoch
   }
 
-  /// Returns whether writes have replaced a due timer in this round, and holds them back if that goes on.
+  /// Returns whether writes have replaced a due timer since the last round.
+  ///
+  /// If that keeps happening, the timer would starve. So this closes the ``WriteGate``, and fires
+  /// the due timers while new writes wait.
   private mutating func noteOvertaking(as leadership: LeaderID) async -> Bool {
     guard let writes = self.application.read({ $0.overtaken?.by }) else { return false }
     guard writes != self.overtakings.by else {
-      // It waits for another reason, and must not hide one that starves.
+      // No further write has replaced this timer, so it waits for another reason. Stop tracking it,
+      // so that it cannot hide a timer that does starve.
       self.application.forgetOvertakenTimer()
       return false
     }
@@ -248,12 +300,16 @@ struct TimerTask<Machine: StateMachine> {
     return true
   }
 
-  /// Fires the timers that are due once the writes in flight are applied, for about two seconds at most.
+  /// Fires the timers that are due once the writes in flight are applied, while new writes wait.
+  ///
+  /// It gives up after about two seconds, or after three rounds without progress.
   private mutating func fireBetweenWrites(as leadership: LeaderID) async {
     let deadline = self.clock.now() + .seconds(2)
-    var (last, idleRounds) = (Timestamp?.none, 0)
+    var last: Timestamp?
+    var idleRounds = 0
     self.gatedRounds = 0
-    // The first round only follows the writes in flight.
+    // The first round only waits for the writes in flight, so the second fixes which timers must
+    // fire.
     while idleRounds < 3, self.gatedRounds < 3 || self.clock.now() < deadline,
       await self.record(at: self.runner.forwarding.now, isBarrier: true, as: leadership)
     {
@@ -268,7 +324,10 @@ struct TimerTask<Machine: StateMachine> {
     }
   }
 
-  /// The time of a test stands still while there is work.
+  /// Returns whether timers keep setting each other without any time passing, under a test's clock.
+  ///
+  /// A virtual clock stands still while there is work, so such a chain would hang the test. It is
+  /// reported as a mistake of the application.
   private mutating func isEndless() -> Bool {
     guard self.application.buffer.isUnderTest, case let now = self.runner.forwarding.now else {
       return false
@@ -281,7 +340,9 @@ struct TimerTask<Machine: StateMachine> {
     return true
   }
 
-  /// Holds the timers that have failed; returns whether any has fired or failed.
+  /// Holds and logs the timers that have failed, and adapts ``batchCount``.
+  ///
+  /// - Returns: Whether any of the timers has failed or is no longer pending.
   private mutating func noteOutcomes(of timers: Timers.SubSequence) -> Bool {
     let (gone, failed) = self.application.read { state in
       let pending = timers.compactMap { due, before in state.timers[due].map { (due, before, $0) } }
@@ -303,15 +364,22 @@ struct TimerTask<Machine: StateMachine> {
     return count > 0
   }
 
-  /// Appends an entry for each of the first timers that need one version and fit the ``TimerPace``.
+  /// Appends entries for a prefix of the timers, and waits until they are applied or have failed.
   ///
-  /// - Returns: How many it has tried.
+  /// The prefix ends at a timer that needs another state machine version, or does not fit the
+  /// ``TimerPace``. A timer that must not enter the log is marked as failed instead.
+  ///
+  /// - Returns: The length of the prefix, including the timers that failed.
   private mutating func fire(_ timers: Timers, hasDiskRoom: Bool, as leadership: LeaderID) async
     -> Int
   {
-    let (inForce, fatal) = (self.runner.node.metrics.machineVersion, self.fatalTimers())
-    var (batch, version, count) = ([Stamp](), 1, 0)
-    // Where only the leader runs the commands, the `WriteEvaluator` ends the batch while it runs, and sees what fits.
+    let inForce = self.runner.node.metrics.machineVersion
+    let fatal = self.fatalTimers()
+    var batch: [Stamp] = []
+    var version = 1
+    var count = 0
+    // If only the leader runs commands, the `WriteEvaluator` limits the batch's time and disk space
+    // as it runs, so no estimate is needed here.
     let isPaced: Bool = self.runner.forwarding.runsCommandsOnEveryReplica
     var paced = TimerPace.Batch()
     for (due, timer) in timers {
@@ -338,7 +406,8 @@ struct TimerTask<Machine: StateMachine> {
     let laps: [TimerStopwatch.Lap] = stopwatch.stop()
     self.pace.note(laps, of: paced)
     if !laps.isEmpty { self.turn?.time = laps.reduce(.zero) { $0 + $1.time } }
-    // A leader whose migration fails rejects its timers as if it did not lead.
+    // A leader whose migration fails rejects timers as if it did not lead, so report the real
+    // reason.
     let migration: String? = self.runner.forwarding.pipeline?.store.status.schema.obstacle
     self.application.timerDelay.obstacle = error.map { migration ?? $0.message }
     guard let error else { return count }
@@ -348,10 +417,12 @@ struct TimerTask<Machine: StateMachine> {
     return count
   }
 
-  /// Notes that an entry was rejected although the disks have room; returns whether a single timer is the cause.
+  /// Counts a rejection for lack of space, and returns whether the batch's only timer is to blame.
   ///
-  /// Otherwise all timers wait, and keep their order. So a timer counts as failed only if it is rejected
-  /// three times in a row, although the log takes the confirmations in between.
+  /// A timer is blamed only if the disks have space, and it is rejected three times in a row
+  /// although the log accepts the confirmations in between. One rejection suffices if it has
+  /// already failed for another reason. Until a timer is blamed, all timers wait and keep their
+  /// order.
   private mutating func isTooLarge(_ batch: [Stamp]) -> Bool {
     guard batch.count == 1, let due = batch.first, self.hasDiskRoom else { return false }
     self.rejections = (due, self.rejections.timer == due ? self.rejections.count + 1 : 1)

@@ -1,27 +1,33 @@
 import Raft
 import RaftConcurrency
 
-/// Lets the groups that a host leads fire their timers a few at a time.
+/// Limits how many of the groups that a host leads fire timers at the same time.
 ///
-/// The timers of many groups are often due together. The groups share threads and open databases, so a write would
-/// wait behind one batch of each. A group therefore needs a *turn* before it appends a batch, and takes writes while
-/// it waits for that. The ``TurnSchedule`` decides when a turn begins; this type keeps its time, and wakes the group.
+/// The timers of many groups are often due together. The groups share threads and open databases,
+/// so a write would have to wait for one batch from each group. A group therefore needs a *turn*
+/// before it appends a batch, and keeps accepting writes while it waits for one.
+///
+/// The ``TurnSchedule`` decides when each turn begins. This type adds the lock and the clock, and
+/// wakes the group whose turn has begun.
 final class TimerTurns: Sendable {
   private struct State {
     var schedule = TurnSchedule(coreCount: TaskThreads.work.width)
+    /// The groups to wake, by the numbers of the turns that they wait for.
     var waiters: [UInt64: ApplicationService] = [:]
-    /// Whether a task will look for turns that are overdue.
+    /// Whether a task is scheduled to check for overdue turns.
     var isWatched: Bool = false
   }
 
   private let clock = SystemClock()
   private let state = Guarded(State())
 
-  /// Returns the number of a new turn; if that has to wait, the ``TimerTask`` is woken when it begins.
+  /// Requests a turn, and returns its number.
+  ///
+  /// If the turn does not begin at once, the group's ``TimerTask`` is woken when it does.
   ///
   /// - Parameters:
-  ///   - application: That of the group.
-  ///   - name: The name of the command of its first timer.
+  ///   - application: The service of the group that requests the turn.
+  ///   - name: The name of the command of the group's next timer.
   func request(for application: ApplicationService, named name: String) -> UInt64 {
     self.change { state in
       let turn: UInt64 = state.schedule.request(named: name, at: self.clock.now())
@@ -32,9 +38,9 @@ final class TimerTurns: Sendable {
 
   func hasBegun(_ turn: UInt64) -> Bool { self.state.withLock { $0.schedule.hasBegun(turn) } }
 
-  /// Ends a turn, or gives up the wait for it.
+  /// Ends a turn, or withdraws the request for one that has not begun.
   ///
-  /// - Parameter time: How long its commands have taken; `nil` if none has run.
+  /// - Parameter time: How long the turn's commands took; `nil` if none ran.
   func end(_ turn: UInt64, after time: Duration?) {
     self.change { state in
       state.waiters[turn] = nil
@@ -42,6 +48,7 @@ final class TimerTurns: Sendable {
     }
   }
 
+  /// Sleeps for the time limit of a turn, and then lets waiting turns replace overdue ones.
   private func watch() async {
     await self.clock.sleep(for: TurnSchedule.firstTimeMax)
     self.change { state in
