@@ -1,6 +1,6 @@
 package import Raft
 
-/// Asks a replica about an entry that is to be skipped.
+/// Asks a replica whether it has paused before an entry, or may have applied it.
 struct SkipQuery: Codable, Sendable {
   let cluster: ClusterID?
   let index: LogIndex
@@ -8,12 +8,15 @@ struct SkipQuery: Codable, Sendable {
 
 /// The timer, or the completion of a side effect, whose operation an operator has skipped.
 package struct SkippedTimer: Hashable, Codable, Sendable {
-  /// Names it in a sentence.
+  /// A noun phrase that names the timer in messages.
   package let name: String
-  /// `false` if it recurs, and a leader of release 0.6.0 may have decided the skip, which leaves it pending.
+  /// Whether the timer is certainly gone.
+  ///
+  /// It is `false` for a recurring timer if a leader of release 0.6.0 may have decided the skip,
+  /// because that release leaves the timer pending.
   package let isRemoved: Bool
 
-  /// Tells the operator what has become of it.
+  /// A message that tells the operator what has become of the timer.
   package var fate: String {
     guard !self.isRemoved else { return "\(self.name) is removed" }
     return "\(self.name) may fire again, since some servers run an older release: "
@@ -22,7 +25,7 @@ package struct SkippedTimer: Hashable, Codable, Sendable {
 }
 
 extension SkippedTimer {
-  /// Judges by the responses of all replicas, which wait before the entry; `nil` if none names a timer.
+  /// Derives the result from the responses of all paused replicas; `nil` if none names a timer.
   init?(_ standings: [SkipStanding]) {
     guard let first = standings.first(where: { $0.timer != nil }), let name = first.timer else {
       return nil
@@ -33,17 +36,22 @@ extension SkippedTimer {
 }
 
 extension Administration {
-  /// Makes all replicas skip the entry before which they wait.
+  /// Makes all replicas skip the entry before which they have paused.
   ///
-  /// The membership first proposes that, which keeps a replica from applying the entry even if it restarts
-  /// with a fix. It is decided only when each replica waits for that reason, and has never applied it.
+  /// Replicas would diverge if some applied the entry and others skipped it, so this takes two
+  /// phases. First the skip is proposed in the membership, which keeps a replica from applying the
+  /// entry even if it restarts with a fixed build. The skip is decided only once every replica has
+  /// seen the proposal, has paused, and has never applied the entry.
   ///
-  /// - Returns: The timer that the entry would have fired; `nil` without one, or if the entry was skipped before.
+  /// - Returns: The timer that the entry would have fired; `nil` if there is none, or if the entry
+  ///   was already skipped.
   @discardableResult
   package func skip(_ index: LogIndex, within limit: Duration) async throws(ClusterError)
     -> SkippedTimer?
   {
     let deadline = self.node.clock.deadline(in: limit)
+    // `nil` if no skip is committed for the entry, `false` if it is proposed, `true` if it is
+    // decided.
     func state() -> Bool? {
       self.node.metrics.committedMembership.membership?.skippedEntries[index]
     }
@@ -73,7 +81,9 @@ extension Administration {
     }
   }
 
-  /// Waits until all replicas respond as wanted; throws `invalid` if one may have applied the entry.
+  /// Polls all replicas until each has responded and the responses meet the condition.
+  ///
+  /// - Throws: `invalid` if a replica may have applied the entry; `unavailable` at the deadline.
   @discardableResult
   private func survey(
     _ index: LogIndex, until deadline: Deadline, _ isWanted: ([SkipStanding]) -> Bool
@@ -88,7 +98,8 @@ extension Administration {
       let results = await self.caller.ask(
         Calls.skip, of: members.map { ($0.id, $0.address, query) }, within: .seconds(2),
         own: (self.node.id, self.respond(to:)))
-      var (standings, reason) = ([SkipStanding](), "not all servers have paused at entry \(index)")
+      var standings: [SkipStanding] = []
+      var reason = "not all servers have paused at entry \(index)"
       for (member, result) in zip(members, results) {
         switch result {
         case .success(let standing) where standing.mayHaveApplied:
@@ -109,6 +120,7 @@ extension Administration {
     }
   }
 
+  /// Reports this replica's standing towards the entry that is to be skipped.
   @Sendable func respond(to query: SkipQuery) throws -> SkipStanding {
     guard query.cluster == self.node.metrics.cluster, self.node.identity != nil else {
       throw ClusterError(.unavailable, "the server is starting, or belongs to another cluster")
@@ -116,7 +128,10 @@ extension Administration {
     return self.node.standing(toSkip: query.index)
   }
 
-  /// Changes the membership on the leader; a decision stays, and follows the removal of the entry's timer.
+  /// Records a proposal, a decision or a withdrawal in the membership; call it on the leader.
+  ///
+  /// A decision is final. If the entry fires a recurring timer, the timer's removal is logged
+  /// before the decision, so that it cannot fire again.
   func record(_ index: LogIndex, isDecided: Bool?) async -> ClusterError? {
     let logged = self.node.metrics.effectiveMembership
     guard let membership = logged.membership else {

@@ -1,22 +1,27 @@
 package import Raft
 
-/// A request that only the leader can carry out.
+/// The message that forwards an administrative request to the leader.
 package struct AdministrationCall: Sendable, Codable {
-  /// Each request is idempotent.
+  /// A request that only the leader can carry out; each is idempotent, and so safe to retry.
   package enum Request: Hashable, Sendable, Codable {
+    /// Removes a member from the cluster.
     case remove(NodeID)
     /// Makes a voter a learner, which gets its vote back when it joins again.
     case demote(NodeID)
-    /// Without a target, it is done when `from` no longer leads.
+    /// Transfers the leadership; without a target, it succeeds as soon as `from` no longer leads.
     case transfer(to: NodeID?, from: NodeID?)
     /// Makes a member a permanent learner.
     case makeLearner(NodeID)
+    /// Makes a learner a voter once it has caught up.
     case promote(NodeID)
-    /// Replaces the description of a member, if this membership is still in force.
+    /// Replaces the description of a member, provided that the membership at this position is
+    /// current.
     case describe(Member, if: LogID)
-    /// Proposes or decides to skip an entry, or withdraws the proposal.
+    /// Proposes to skip an entry (`false`), decides that (`true`), or withdraws the proposal
+    /// (`nil`).
     case skip(LogIndex, isDecided: Bool?)
 
+    /// The service call that carries the request.
     fileprivate var call: ServiceCall<AdministrationCall, ClusterError?> {
       switch self {
       case .remove, .demote, .transfer: Calls.manage
@@ -25,21 +30,35 @@ package struct AdministrationCall: Sendable, Codable {
     }
   }
 
+  /// The sender's cluster; a receiver of another cluster rejects the call.
   let cluster: ClusterID?
   package let request: Request
-  /// Whether the caller repeats the request while attempts of side effects are running; see ``AttemptGate``.
+  /// Whether the leader should reject the request while attempts of side effects are running.
+  ///
+  /// The caller then repeats the request; see ``AttemptGate``.
   var waitsForAttempts: Bool?
 }
 
-/// Forwards administrative requests from any member to the leader, with retries until a deadline.
+/// Carries out administrative requests, such as removing a member, from any member of the cluster.
+///
+/// Only the leader can change the membership or transfer the leadership, and it may change during a
+/// request. So ``perform(_:within:)`` sends the request to the current leader, and retries
+/// transient errors until its deadline. That is safe because every request is idempotent.
+///
+/// Invariant: the leader takes a vote away only after a majority of the remaining voters has just
+/// responded, and only if the membership has not changed since that check. So a removal does not
+/// leave the cluster without a working majority.
 package struct Administration<Machine: StateMachine>: Sendable {
   package typealias Request = AdministrationCall.Request
 
+  /// The time that the leader allows for one attempt of a request.
   private static var attempt: Duration { .seconds(2) }
 
   let node: RaftNode<Machine>
   let caller: any ServiceCaller
+  /// The configured addresses of the initial servers.
   private let peers: [String]
+  /// Lets running side effects finish before the leadership moves; `nil` without an application.
   private let application: ApplicationService?
 
   init(
@@ -52,9 +71,12 @@ package struct Administration<Machine: StateMachine>: Sendable {
     self.application = application
   }
 
+  /// Has the leader carry out a request, and retries until it succeeds or the limit is reached.
+  ///
+  /// - Throws: The last error. If any attempt may have taken effect, the error says so.
   package func perform(_ request: Request, within limit: Duration) async throws(ClusterError) {
     let deadline = self.node.clock.deadline(in: limit)
-    // The request itself must still fit into its limit.
+    // Waiting for running side effects must leave enough of the limit for the request itself.
     let graceMax: Duration = limit - min(limit / 2, Self.attempt)
     let grace: Deadline = self.node.clock.deadline(
       in: min(self.application?.limits.attemptGrace ?? .zero, graceMax))
@@ -67,10 +89,11 @@ package struct Administration<Machine: StateMachine>: Sendable {
     }
   }
 
+  /// Makes one attempt, here or at the known leader, and returns its error or `nil` on success.
   private func send(_ request: Request, until deadline: Deadline, waitsForAttempts: Bool) async
     -> ClusterError?
   {
-    // The last attempt must not be too short to learn why the request fails.
+    // Give even the last attempt enough time to learn why the request fails.
     let rest = max(deadline.remaining, .milliseconds(500))
     let metrics = self.node.metrics
     // A member that has removed itself may never learn of the next leader.
@@ -96,7 +119,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// Handles the request of another member.
+  /// Handles a request that another member has forwarded, and returns its error or `nil`.
   func respond(to call: AdministrationCall) async -> ClusterError? {
     guard call.cluster == self.node.metrics.cluster else {
       return ClusterError(.unavailable, "another cluster has that address")
@@ -105,7 +128,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
       call.request, within: Self.attempt, waitsForAttempts: call.waitsForAttempts == true)
   }
 
-  /// Whether carrying out the request would take the leadership from this node.
+  /// Returns whether carrying out the request would take the leadership from this node.
   private func endsLeadership(_ request: Request) -> Bool {
     let id: NodeID = self.node.id
     guard self.node.voterIDs.count > 1 else { return false }
@@ -117,11 +140,13 @@ package struct Administration<Machine: StateMachine>: Sendable {
     }
   }
 
+  /// Carries out a request if this node leads, and returns its error or `nil` on success.
   private func executeOnLeader(_ request: Request, within limit: Duration, waitsForAttempts: Bool)
     async -> ClusterError?
   {
     guard self.node.isLeader else { return ClusterError(.unavailable, "the leader is changing") }
-    // It comes after the other checks, so that a request which cannot succeed holds up no attempt.
+    // This closes the gate for new attempts. Removals and transfers call it after their other
+    // checks, so that one which cannot succeed holds up no side effect.
     func runningAttempts() -> ClusterError? {
       guard waitsForAttempts, self.endsLeadership(request),
         self.application?.attemptGate.close() == false
@@ -166,9 +191,11 @@ package struct Administration<Machine: StateMachine>: Sendable {
     return nil
   }
 
-  /// Whether a voter gets the present log in time; a transfer holds up all writes for about as long.
+  /// Returns whether a voter catches up with the current log within the limit.
+  ///
+  /// A transfer to that voter would block all writes for about as long as it takes to catch up.
   private func keepsUp(_ id: NodeID, within limit: Duration) async -> Bool {
-    // The node itself rejects other targets.
+    // Let other targets pass, because the node itself rejects them.
     guard self.node.voterIDs.contains(id), self.node.member(id)?.role == .replica else {
       return true
     }
@@ -176,7 +203,9 @@ package struct Administration<Machine: StateMachine>: Sendable {
     return await self.mostRespond(of: [id], within: limit) { $1.matched.nextIndex >= end }
   }
 
-  /// Marks a learner, which the leader then promotes when it has caught up, or demotes a voter.
+  /// Promotes a learner or makes a member a permanent learner, and waits until that is committed.
+  ///
+  /// For a promotion it only marks the learner, which the leader promotes once it has caught up.
   private func changeRole(of id: NodeID, toVoter: Bool, within limit: Duration) async
     -> ClusterError?
   {
@@ -188,15 +217,16 @@ package struct Administration<Machine: StateMachine>: Sendable {
     if !toVoter, isVoter, await !self.hasQuorum(without: id) {
       return .tooFewResponses(without: id)
     }
-    // The vote of a learner that has just died could cost the majority.
+    // Giving a vote to a learner that has just died could cost the cluster its majority.
     if toVoter, !isVoter, await !self.mostRespond(of: [id]) {
       return ClusterError(.unavailable, "node \(id) does not respond")
     }
     let known = member
-    (member.staysLearner, member.isPromotedWhenCaughtUp) = (!toVoter, toVoter && !isVoter)
+    member.staysLearner = !toVoter
+    member.isPromotedWhenCaughtUp = toVoter && !isVoter
     self.node.cancelAddition(of: id)
     do throws(MembershipChangeError) {
-      // A change without an effect still proves that this leader's membership is current.
+      // Even a change without any effect proves that this leader's membership is current.
       if member != known || !member.isPromotedWhenCaughtUp {
         try await self.node.changeMembership(
           .batch([.updateMembers([member]), .removeVoters(toVoter ? [] : [id])]),
@@ -213,21 +243,24 @@ package struct Administration<Machine: StateMachine>: Sendable {
     return ClusterError(.outcomeUnknown, "node \(id) is promoted when it has caught up")
   }
 
-  /// Removes a member or takes its vote, unless the membership has changed since the check.
+  /// Removes a member or takes its vote, provided that the membership is still `judged`.
   ///
-  /// Otherwise two removals that each leave a majority could both pass.
+  /// Without that condition, two concurrent removals could both pass the quorum check, although
+  /// together they leave no majority.
   @discardableResult
   package func release(
     _ id: NodeID, keepingAsLearner: Bool, from judged: LoggedMembership, within limit: Duration
   ) async throws(MembershipChangeError) -> MembershipReceipt {
     let known = judged.membership?.members.filter { $0.id != id } ?? []
-    // A voter that was once removed as dead would otherwise join again.
+    // Erase any record that it was removed as dead, since that record would let it join again.
     var others = known.recording(judged.membership?.deadVoters.filter { $0.id != id } ?? [])
-    // The others may go on listing it as a peer, and must not wait for it at their next start.
+    // Record its address as a former one. The other servers may still list it as a peer, and must
+    // not wait for it at their next start.
     let dead = judged.membership?.deadVoters.first { $0.id == id }
     if let address = (judged.membership?.member(id)?.address ?? dead?.address)?.lowercased() {
       var former = judged.membership?.formerAddresses ?? self.peers
-      // A leader of an earlier release may remove the last others, and would not record them.
+      // In a small cluster, record the remaining addresses too. A leader of an earlier release may
+      // remove those members, and would not record them.
       if known.count < 5 { former += known.map { $0.address.lowercased() } }
       others = others.recording(former: former + [address])
     }
@@ -243,7 +276,9 @@ package struct Administration<Machine: StateMachine>: Sendable {
       removedVoters: keepingAsLearner ? .becomeLearners : .leave, if: judged.logID)
   }
 
-  /// Whether the other voters could commit a removal, which would otherwise stop the cluster.
+  /// Returns whether a majority of the other voters responds and is up to date.
+  ///
+  /// Otherwise they could not commit the member's removal, and the cluster would stop.
   package func hasQuorum(without id: NodeID) async -> Bool {
     let rest = self.node.voterIDs.filter { $0 != id }
     // The node itself rejects the removal of the last voter.
@@ -251,16 +286,19 @@ package struct Administration<Machine: StateMachine>: Sendable {
     return await self.mostRespond(of: rest) { $0.isCurrent($1) }
   }
 
-  /// Whether most of these members respond from now on, and are as wanted.
+  /// Sends heartbeats, and returns whether a majority of these members responds and meets a
+  /// condition.
   ///
-  /// An earlier response may be the last one of a server that has just failed.
+  /// Only responses to messages from now on count, because an earlier one may be the last of a
+  /// server that has just failed. This node always counts if it is among the members.
   func mostRespond(
     of ids: [NodeID], within limit: Duration = .milliseconds(300),
     where isWanted: @escaping @Sendable (Metrics, Metrics.Replication) -> Bool = { _, _ in true }
   ) async -> Bool {
-    // With a coarse clock, an earlier response could otherwise have the present time.
+    // Let the clock advance. If it is coarse, an earlier response could have the current time.
     await self.node.clock.sleep(for: .nanoseconds(1))
-    let (own, asked) = (self.node.id, await self.node.standing.now)
+    let own = self.node.id
+    let asked = await self.node.standing.now
     let responded = WaitCondition("a majority responds") { metrics in
       let received = metrics.replication.filter {
         isWanted(metrics, $0) && $0.acknowledgedAt ?? .epoch >= asked

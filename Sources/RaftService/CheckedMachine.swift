@@ -1,7 +1,8 @@
 package import Raft
 
-/// A machine whose application can have declarations that compile, but have no effect.
+/// A state machine that can detect declarations of its application that compile, but have no
+/// effect.
 package protocol CheckedMachine {
-  /// Logs a warning for each of these; a server or a host calls it once, at its start.
+  /// Logs a warning for each such declaration; a server or a host calls it once, when it starts.
   static func reportIneffectiveDeclarations(to logger: NodeLogger)
 }

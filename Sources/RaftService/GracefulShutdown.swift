@@ -20,8 +20,9 @@ extension RaftServer: Service {
     try await self.runUntilTerminated { try await Self.drainWhenCancelled(services) }
   }
 
+  /// Runs the services, and turns a cancellation into their graceful shutdown.
   private static func drainWhenCancelled(_ services: ServiceGroup) async throws {
-    // Detached, so that the shutdown of an outer group does not reach it before its turn.
+    // Detach the task, so that the shutdown of an outer service group cannot stop it out of order.
     let running = Task.detached(executorPreference: nil) { try await services.run() }
     try await withTaskCancellationHandler {
       try await running.value

@@ -1,7 +1,7 @@
 import Raft
 
 extension NodeLogger {
-  /// This logger with the field `group`, if there is one.
+  /// Returns a logger that adds the field `group` to each line, or this logger if `group` is `nil`.
   func of(group: String?) -> NodeLogger {
     guard let group else { return self }
     var logger: NodeLogger = self

@@ -5,13 +5,13 @@ extension Calls {
   static let client = ServiceRequest.clientCall
   static let survey = ServiceCall<Survey, Survey.Response?>("survey")
   static let replica = ServiceCall<ReplicaReport.Request, ReplicaReport>("replica")
-  /// The type of its response depends on the ``MemberBackupCall``.
+  /// The name of the backup call, whose response type depends on the ``MemberBackupCall``.
   static let backups = "backups"
   static let archive = ServiceCall<ArchiveCall, ArchiveCall.Response>("archive")
 }
 
 extension RaftServer {
-  /// The handlers of a standalone server; a host replaces those that concern its groups.
+  /// The handlers for a standalone server's service calls; a host replaces those about its groups.
   var calls: ServiceTable {
     var table = self.replica.calls
     table.handle(Calls.client) { await self.respond(toClient: $0.body, from: $0.application) }

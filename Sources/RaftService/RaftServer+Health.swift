@@ -13,7 +13,8 @@ public struct ProbeResult: Hashable, Sendable, Codable, CustomStringConvertible 
   public var httpStatus: Int { self.passes ? 200 : 503 }
 
   init(failure: String?) {
-    (self.passes, self.description) = (failure == nil, failure ?? "ok")
+    self.passes = failure == nil
+    self.description = failure ?? "ok"
   }
 }
 
@@ -25,11 +26,15 @@ extension RaftServer {
     ProbeResult(failure: self.node.metrics.failure.flatMap { $0 == .shutdown ? nil : "\($0)" })
   }
 
-  /// Passes if the server can serve, and gives its cluster its share of redundancy.
+  /// Passes if the server can serve requests, and counts towards its cluster's redundancy.
   ///
-  /// It is a member with contact to a leader, has its vote unless it is a learner for good, and is not
-  /// shutting down. It has applied all that was committed when the leader first reached it, and is
-  /// at most five seconds behind. A database that is in use has this build's migrations.
+  /// All of these must hold:
+  ///
+  /// - The server is a member, has contact with a leader, and is not shutting down.
+  /// - It is a voter, unless it is a permanent learner.
+  /// - It has applied everything that was committed when the leader first reached it, and lags by
+  ///   at most five seconds.
+  /// - A database that is in use has this build's migrations.
   @concurrent public var readiness: ProbeResult {
     get async {
       if let host { return await host.readiness }
@@ -37,6 +42,7 @@ extension RaftServer {
     }
   }
 
+  /// Returns why the server's own replica is not ready; `nil` if it is.
   private func notReadyReason() async -> String? {
     await self.replica.notReadyReason() ?? self.replica.migrator?.schema.obstacle
   }
@@ -52,7 +58,7 @@ extension RaftServer {
     }
   }
 
-  /// Returns when the node has started, and nothing suggests that it runs on a copy of some data.
+  /// Waits until the node has started, and is no longer suspected of running on copied or old data.
   func waitWhileHeld() async {
     guard (try? await self.node.isInitialized) != nil else { return }
     _ = await self.node.watch(\.isHeld).contains(false)

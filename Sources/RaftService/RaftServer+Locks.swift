@@ -53,12 +53,15 @@ extension RaftServer {
     }
   }
 
-  /// Runs a job on one of the servers that call this, until the task is cancelled or the server stops.
+  /// Runs a job on one of the servers that call this, until the task is cancelled or the server
+  /// stops.
   ///
-  /// If that server fails, another one starts the job at most a third of a lease after the lease has
-  /// ended; if it shuts down, at once. Each candidate that has crashed within the last lease can add up
-  /// to a lease and a third. A job that returns, or throws a `ClusterError` of a passing kind such as
-  /// `unavailable`, starts again on the next server.
+  /// If that server shuts down, another one starts the job at once. If it fails, another one starts
+  /// the job at most a third of a lease after the lease has ended. Each waiting server that has
+  /// crashed within the last lease can add up to a lease and a third to that time.
+  ///
+  /// A job that returns, or throws a transient `ClusterError` such as `unavailable`, starts again
+  /// on the next server.
   ///
   /// - Throws: Any other error of the job; `ClusterError` if the machine cannot have locks.
   public func runOnOneServer(

@@ -48,19 +48,23 @@ extension RaftServer {
 /// removed or goes out of service, or what the observed closure throws. Each iteration begins anew.
 public struct ObservedValues<Value: Equatable & Sendable>: AsyncSequence, Sendable {
   private let evaluate: @Sendable (ReadConsistency, EvaluationMeter) async throws -> Value
+  /// Returns the position of the last entry that the replica has applied.
   private let applied: @Sendable () -> LogID?
-  /// Waits until an evaluation is due, and an entry after this one is applied.
+  /// Waits until the pace allows another evaluation, and an entry after the given one is applied.
   private let wait: @Sendable (LogID?, inout EvaluationPace) async throws -> Void
   /// The pace with which each iteration begins.
   private let pace: EvaluationPace
+  /// Makes slow evaluations run one at a time; `nil` if evaluations do not block commands.
   private let turns: Permits?
 
-  /// Creates the sequence of what a function returns.
+  /// Creates the sequence of the values that `evaluate` returns.
   ///
   /// - Parameters:
-  ///   - overhead: What an evaluation costs the writers; evaluations at the same time cost that once.
-  ///   - dispatch: The processor time that each evaluation takes besides what it measures itself.
-  ///   - turns: What a slow evaluation waits for, if it keeps the machine from applying commands.
+  ///   - overhead: The fixed delay that an evaluation causes for writers. Simultaneous evaluations
+  ///     cause it only once.
+  ///   - dispatch: The processor time that each evaluation takes in addition to its measured time.
+  ///   - turns: The permit that a slow evaluation must hold, if evaluations keep the state machine
+  ///     from applying commands.
   package init<Machine>(
     at server: RaftServer<Machine>, overhead: Duration, dispatch: Duration = .zero,
     turns: Permits? = nil,
@@ -81,7 +85,7 @@ public struct ObservedValues<Value: Equatable & Sendable>: AsyncSequence, Sendab
   /// Reads the values in order.
   public struct Iterator: AsyncIteratorProtocol {
     private let values: ObservedValues
-    /// The last value, and an entry that was applied before it was last computed.
+    /// The last computed value, and the last entry that was applied before that computation.
     private var last: (value: Value, applied: LogID?)?
     private var pace: EvaluationPace
     private var isFinished = false
@@ -95,19 +99,22 @@ public struct ObservedValues<Value: Equatable & Sendable>: AsyncSequence, Sendab
     public mutating func next() async throws -> Value? {
       guard !self.isFinished else { return nil }
       do { return try await self.nextValue() } catch {
-        (self.isFinished, self.last) = (true, nil)
+        self.isFinished = true
+        self.last = nil
         throw Task.isCancelled ? CancellationError() : error
       }
     }
 
+    /// Evaluates after each change of the state, until the result differs from the last value.
     private mutating func nextValue() async throws -> Value {
       while true {
         if let last { try await self.values.wait(last.applied, &self.pace) }
         try Task.checkCancellation()
         let turn: Permits? = self.pace.isSlow ? try await self.values.turns?.acquire() : nil
         defer { turn?.release() }
-        // The position is taken first, so a change during the evaluation leads to another one.
-        let (applied, meter) = (self.values.applied(), EvaluationMeter())
+        // Read the position first, so that a change during the evaluation triggers another one.
+        let applied = self.values.applied()
+        let meter = EvaluationMeter()
         let value = try await self.values.evaluate(self.last == nil ? .linearizable : .local, meter)
         let isNew = meter.measure { self.last.map { $0.value != value } ?? true }
         self.pace.spend(meter.cost, at: SystemClock().now())
@@ -118,8 +125,9 @@ public struct ObservedValues<Value: Equatable & Sendable>: AsyncSequence, Sendab
   }
 }
 
-/// Adds up the processor time of an evaluation, which no waiting and no suspension of the process
-/// can inflate.
+/// Adds up the processor time of an evaluation.
+///
+/// Unlike elapsed time, it does not grow while the thread waits or the process is suspended.
 package final class EvaluationMeter: Sendable {
   private let total = Guarded(Duration.zero)
 
@@ -133,6 +141,7 @@ package final class EvaluationMeter: Sendable {
 }
 
 extension ReplicaService {
+  /// Waits for the end of the observer's pause, and then until an entry after `applied` is applied.
   fileprivate func waitForEntry(after applied: LogID?, at pace: inout EvaluationPace) async throws {
     let clock = SystemClock()
     while !Task.isCancelled, self.stopped.current == nil,

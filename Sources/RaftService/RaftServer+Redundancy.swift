@@ -1,22 +1,26 @@
 public import Raft
 public import RaftCluster
 
-/// Asks a server about the groups that it leads; number 0 is its own group, or a host's directory.
+/// Asks a server about its readiness, its contacts, or the groups that it leads.
+///
+/// Group number 0 is the server's own cluster, which on a host is the registry.
 struct Survey: Hashable, Sendable, Codable {
   struct Response: Hashable, Sendable, Codable {
-    /// Only if the request names neither groups nor servers.
+    /// Whether the server is ready; set only if the request names neither groups nor servers.
     var isReady: Bool?
-    /// With it, why replicas are not migrated or prepared, by their groups; they are ready otherwise.
+    /// Why replicas are not migrated or prepared, by group; it is set together with `isReady`.
     var unprepared: [UInt64: String]?
-    /// The servers that a host has contact with; without groups, the `available` ones that respond.
+    /// The servers that a host has contact with.
+    ///
+    /// For a request without groups, it lists those of the `available` servers that respond.
     var present: [NodeID] = []
-    /// The named groups that the server leads with quorum contact.
+    /// The requested groups that the server leads with quorum contact.
     var led: [UInt64] = []
-    /// For each of them, the index after the last entry that its machine has applied.
+    /// For each group in `led`, the index after the last entry that its state machine has applied.
     var applied: [UInt64] = []
-    /// Those of them that would stop with only the `available` servers.
+    /// The groups in `led` that would have no majority with only the `available` servers.
     var atRisk: [UInt64] = []
-    /// Whether all groups work without the `stopping` server, and otherwise why not.
+    /// Whether all groups keep working without the `stopping` server; if not, `obstacle` says why.
     var mayStop: Bool?
     var obstacle: String?
   }
@@ -26,10 +30,12 @@ struct Survey: Hashable, Sendable, Codable {
   let groups: [UInt64]
   let available: [NodeID]?
   var stopping: NodeID?
-  /// Release 0.5.0 does not read ``Response/unprepared``, and is told that such a server is not ready.
+  /// Whether the sender reads ``Response/unprepared``.
+  ///
+  /// Release 0.5.0 does not, and is told instead that a server with such replicas is not ready.
   var readsUnprepared: Bool? = true
 
-  /// Adds what a replica knows if it leads.
+  /// Adds a group to the response, if this node leads it.
   func describe<Machine>(
     _ node: RaftNode<Machine>, as group: UInt64, in response: inout Response
   ) {
@@ -72,13 +78,14 @@ extension RaftServer {
     }
     let time = self.surveyLimit
     let states = await self.survey(members, of: [], within: time)
-    // For an older release, the leader's view has to suffice.
+    // An older release cannot report its readiness, so the leader's view of it has to suffice.
     let ready = states.filter { $0.key != id && $0.value?.isReady != false }.keys.sorted()
     let linked = await self.fullyConnectedMembers(
       members.filter { ready.contains($0.id) }, within: time)
     let groups = [(0, "the cluster", self.node.voterIDs)] + (await self.host?.groups(on: id) ?? [])
     let unprepared = states.compactMapValues { $0?.unprepared }
-    // A server that does not serve the group either may stop, so that it can get another build.
+    // Skip groups that the stopping server does not serve either. It must be allowed to stop, so
+    // that it can get another build.
     for (number, name, servers) in groups where states[id] != nil && unprepared[id]?[number] == nil
     {
       let prepared = linked.filter { unprepared[$0]?[number] == nil }
@@ -120,7 +127,8 @@ extension RaftServer {
     let ids = members.map(\.id)
     guard ids.count > 1 else { return ids }
     let responses = await self.survey(members, of: [], available: ids, within: limit * 2)
-    // An older release cannot tell, but the others have tried to reach it.
+    // An older release cannot say whom it reaches. Assume everyone, since the others have tested
+    // their links to it.
     let reached = responses.mapValues { $0?.present ?? ids }
     let ranked = reached.sorted { ($1.value.count, $0.key) < ($0.value.count, $1.key) }
     return ranked.reduce(into: []) { chosen, next in
@@ -131,11 +139,15 @@ extension RaftServer {
     }
   }
 
+  /// How long to wait for a member's response to a ``Survey``.
   private var surveyLimit: Duration {
     max(.seconds(1), self.node.configuration.electionTimeoutMin)
   }
 
-  /// Makes sure that the membership is not out of date; only a server that applies its log can.
+  /// Makes sure that this server's view of the membership is current, by a linearizable read.
+  ///
+  /// It does nothing on a witness, or on a paused or diverged replica, which cannot serve that
+  /// read.
   func confirmMembership(within limit: Duration) async throws(ClusterError) {
     guard self.member.role == .replica, self.node.metrics.pause == nil,
       self.node.problems[.diverged] == nil
@@ -143,7 +155,9 @@ extension RaftServer {
     try await self.read(named: nil, .linearizable, within: limit) { _ in }
   }
 
-  /// Asks these members at once; one that does not respond is left out, and an older release has
+  /// Sends a ``Survey`` to these members concurrently, and returns their responses.
+  ///
+  /// A member that does not respond is left out. One whose release does not know the call maps to
   /// `nil`.
   func survey(
     _ members: [Member], of groups: [UInt64], available: [NodeID]? = nil, within limit: Duration
@@ -164,7 +178,7 @@ extension RaftServer {
     return responses
   }
 
-  /// `nil` if the request is meant for another server.
+  /// Handles a ``Survey``; returns `nil` if it was meant for another server or cluster.
   func respond(to survey: Survey) async -> Survey.Response? {
     guard survey.cluster == self.node.metrics.cluster, survey.receiver == self.node.id else {
       return nil

@@ -65,7 +65,9 @@ extension RaftServer {
     try await self.read(named: .closure, consistency, within: limit, body)
   }
 
-  /// Reads the machine, and measures the body under a name; without one, the body may measure itself.
+  /// Reads the state machine, and records the body's time in the metrics under `name`.
+  ///
+  /// With `nil`, nothing is recorded, so that the body can measure itself.
   @inline(__always)
   package func read<Value: Sendable>(
     named name: CallName?, _ consistency: ReadConsistency, within limit: Duration,
@@ -88,7 +90,7 @@ extension RaftServer {
     try await self.read(throwingAs: .closure, consistency, within: limit, body)
   }
 
-  /// Reads the machine, and measures the body as a call that fails if it throws.
+  /// Reads the state machine, and records the body in the metrics, as a failed call if it throws.
   func read<Value: Sendable>(
     throwingAs name: CallName, _ consistency: ReadConsistency, within limit: Duration,
     _ body: @escaping @Sendable (Machine) throws -> Value
@@ -99,14 +101,16 @@ extension RaftServer {
     }.get()
   }
 
-  /// Waits until the machine is as current as wanted.
+  /// Waits until the state machine meets the consistency level, without reading it.
   func reach(_ consistency: ReadConsistency, within limit: Duration) async throws(ClusterError) {
     do { try await self.node.reach(consistency, retryingFor: limit) } catch {
       throw self.replica.explained(error)
     }
   }
 
-  /// The machine's database, once that is as current as wanted; it does not wait for a running command.
+  /// Returns the state machine's database once it meets the consistency level.
+  ///
+  /// Unlike a read of the state machine, this does not wait for a running command.
   package func durableStore<Store: DurableStore>(
     _ consistency: ReadConsistency, within limit: Duration
   ) async throws(ClusterError) -> Store {
@@ -117,7 +121,7 @@ extension RaftServer {
     return store
   }
 
-  /// Removes a member, from any server; nothing happens if it is none.
+  /// Removes a member, from any server; nothing happens if it is not a member.
   ///
   /// The removal is rejected if the voters that remain and respond would be no majority. A removed
   /// server does not rejoin unless its directory is emptied.
@@ -146,6 +150,7 @@ extension RaftServer {
     try await self.changeMembers(.makeLearner(id), within: limit)
   }
 
+  /// Has the leader change the membership; it throws for a group, whose members its host decides.
   private func changeMembers(_ request: Administration<Machine>.Request, within limit: Duration)
     async throws(ClusterError)
   {
@@ -155,7 +160,7 @@ extension RaftServer {
     try await self.replica.administration.perform(request, within: limit)
   }
 
-  /// Makes this voter the leader, or any other than the present one; call it on any server.
+  /// Transfers the leadership to this voter, or with `nil` to any other; call it on any server.
   public func transferLeadership(to id: NodeID? = nil, within limit: Duration = .seconds(10))
     async throws(ClusterError)
   {

@@ -62,7 +62,7 @@ extension RaftServer {
     if !Lifecycle.isInWork.get() { await self.replica.stopped.wait() }
   }
 
-  /// Closes the stores and the port of a server that has not run, and returns whether it did.
+  /// Closes the stores and the port if the server has never run, and returns whether it did so.
   func closeIfNeverRan() async -> Bool {
     guard case .standalone(let lifecycle) = self.role, lifecycle.begin(.closed) == .created else {
       return false
@@ -72,15 +72,17 @@ extension RaftServer {
     return true
   }
 
+  /// The work of a server that runs without any: it waits until it is cancelled.
   @Sendable private static func idle() async { _ = await Promise<Void>().value() }
 
+  /// Runs the server with the application's work, and rethrows the work's error.
   private func run(heedingSignals: Bool, throwing work: @escaping @Sendable () async throws -> Void)
     async throws
   {
     let failure = Promise<any Error>()
     try await self.run(heedingSignals: heedingSignals, workFailure: failure) {
       do {
-        // The work of a registry is its host.
+        // A registry's work is its host, which is library code and stays on the library's executor.
         if self.isRegistry {
           try await work()
         } else {
@@ -107,6 +109,8 @@ extension RaftServer {
     }
   }
 
+  /// Runs the work beside a group's replica, until the replica stops, the work fails or the caller
+  /// ends.
   private func accompanyReplica(
     heedingSignals: Bool, _ workFailure: Promise<any Error>,
     _ work: @escaping @Sendable () async -> Void
@@ -119,6 +123,8 @@ extension RaftServer {
     if let failure = self.node.metrics.failure, failure != .shutdown { throw failure }
   }
 
+  /// Runs a standalone server: starts its node, maintenance and work, and later stops them in
+  /// order.
   private func run(
     _ lifecycle: Lifecycle, heedingSignals: Bool, _ work: @escaping @Sendable () async -> Void
   ) async throws(NodeFailure) {
@@ -128,8 +134,9 @@ extension RaftServer {
     self.node.logEvents(to: self.options.logger)
     if !self.isRegistry { self.serveClients(by: ClientFrontend(at: self, for: .single(self))) }
     lifecycle.calls.withLock { $0 = self.calls }
-    // In tasks of their own, which the caller's cancellation does not reach before their turn.
-    let (failure, drained) = (Promise<NodeFailure>(), Promise<Void>())
+    // Use unstructured tasks, so that the caller's cancellation cannot stop them out of order.
+    let failure = Promise<NodeFailure>()
+    let drained = Promise<Void>()
     let node = Task(executorPreference: self.node.clock.taskExecutor) {
       do throws(NodeFailure) { try await self.node.run(on: self.executor) } catch {
         failure.fulfill(error)
@@ -151,7 +158,8 @@ extension RaftServer {
     await node.value
     maintenance.cancel()
     await maintenance.value
-    // Work that ignores its cancellation has had its time, but a host has yet to close its store.
+    // Wait only a limited time for work that ignores its cancellation. The exception is a registry,
+    // whose work is the host and must still close its store.
     if drained.current == nil, !self.isRegistry {
       _ = await Task(executorPreference: self.node.clock.taskExecutor) {
         await drained.value(within: self.options.drainTimeout, on: self.node.clock)
@@ -178,11 +186,12 @@ extension RaftServer {
   private func stop(_ application: Task<Void, Never>, until drained: Promise<Void>) async {
     self.replica.stopping.fulfill(())
     self.shared.stopping.fulfill(())
-    let (clock, limit) = (self.node.clock, self.options.drainTimeout)
+    let clock = self.node.clock
+    let limit = self.options.drainTimeout
     if drained.current == nil, self.node.metrics.failure == nil {
       await clock.sleep(for: self.options.shutdownDelay)
     }
-    // The groups of a host are still there to write their lines.
+    // Write the summaries now, while the groups of a host still exist to log them.
     self.shared.logThrottle.writeSummaries(endsAll: true)
     application.cancel()
     if await drained.value(within: limit, on: clock) == nil {
@@ -192,7 +201,7 @@ extension RaftServer {
     await ReplicaService.drain([self.replica]) {
       !deadline.isOver && self.node.metrics.failure == nil
     }
-    // A host has done this before it stopped its groups.
+    // A host has already archived its last entries, before it stopped its groups.
     if !self.isRegistry, self.node.metrics.failure == nil {
       await self.backups?.archiver?.archiveLastEntries(before: deadline)
     }
@@ -200,7 +209,8 @@ extension RaftServer {
     await self.backups?.archiver?.finishUploads(before: deadline, self.logger)
   }
 
-  /// Runs the library's own tasks beside the node.
+  /// Runs the library's background tasks beside the node; a fatal error is reported and stops the
+  /// server.
   private func maintain(reportingTo failure: Promise<NodeFailure>) async {
     @Sendable func fail(_ error: StorageError) {
       failure.fulfill(.storage(error))
@@ -253,12 +263,15 @@ extension RaftServer {
     }
   }
 
-  /// Waits until the other voters are a quorum, and has the leader take this server's vote.
+  /// Waits until the other voters form a quorum, and then has the leader demote this server.
   ///
-  /// Otherwise several servers with corrupt data could give it up at once, and lose their majority.
+  /// A server with corrupt data must do this before it gives that data up. Otherwise several such
+  /// servers could give up theirs at once, and the cluster would lose its majority.
+  ///
+  /// - Returns: `false` if the wait ended without a demotion.
   private func waitUntilOthersHaveQuorum() async -> Bool {
     let id = self.node.id
-    // A removed server would come back with its empty directory.
+    // A removed server must not give up its data, since it would rejoin with an empty directory.
     while await self.node.watch(\.server).contains(where: { server in
       server.removedAt == nil
         && server.effectiveMembership.membership.map { $0.isMember(id) && $0.isQuorum { $0 != id } }
@@ -273,6 +286,8 @@ extension RaftServer {
     return false
   }
 
+  /// Waits until the membership has the addresses of ``ServerOptions/relocation``, and reports
+  /// that.
   private func settleRelocation() async {
     guard let relocation = self.options.relocation,
       (try? await relocation.settle(in: self.node)) != nil, self.node.metrics.failure == nil
@@ -282,6 +297,7 @@ extension RaftServer {
       .notice, "membership has the new addresses", ["servers": relocation.moves.count])
   }
 
+  /// Fails the remaining writes, and closes the port and the node's logs.
   private func close(_ lifecycle: Lifecycle) async {
     self.replica.close()
     await self.transport.close()

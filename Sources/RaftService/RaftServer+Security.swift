@@ -11,7 +11,8 @@ package struct AdmissionError: Error, Hashable, CustomStringConvertible {
   package let reason: String?
 
   package init(_ error: MembershipChangeError, reason: String? = nil) {
-    (self.error, self.reason) = (error, reason)
+    self.error = error
+    self.reason = reason
   }
 
   package var description: String {
@@ -32,9 +33,11 @@ extension RaftServer {
     await self.transport.securityProblem(with: member)
   }
 
-  /// Reports a certificate with which this server follows a leader, but can neither forward nor campaign.
+  /// Reports a problem if this server's certificate lets it follow a leader, but not forward or
+  /// campaign.
   ///
-  /// With other faults it loses its leader, or keeps open connections that work.
+  /// Other faults of a certificate need no such check. With those, the server either loses its
+  /// leader visibly, or keeps using connections that are already open.
   func checkCertificate() {
     guard let security = self.options.transport.security, security.mode != .allow else { return }
     let fault =
@@ -45,7 +48,8 @@ extension RaftServer {
     self.node.report(ReplicaProblem(.unfitCertificate, fault))
   }
 
-  /// Runs a change that waits for a new member, and ends it early if TLS keeps that member out.
+  /// Runs a membership change that waits for a new member, and aborts it if TLS keeps that member
+  /// out.
   package func admit(
     _ member: Member,
     by change: @escaping @Sendable () async throws(MembershipChangeError) -> MembershipReceipt
@@ -81,7 +85,7 @@ extension RaftServer {
 }
 
 extension SecuredServer {
-  /// Adds what a ``RaftServer`` knows beside its node.
+  /// Adds the server's address, its configured peers and its logger, which the node does not know.
   mutating func complete(
     at address: SocketAddress, peers: [String], _ relocation: Relocation?, _ logger: NodeLogger
   ) {

@@ -5,7 +5,12 @@ public import RaftFileStore
 import RaftPlatform
 import RaftSockets
 
-/// One server of a replicated service: a node, its stores, its port, its log and their shutdown.
+/// One server of a replicated service, with its node, its stores, its port and their lifecycle.
+///
+/// A bare `RaftNode` accepts writes only while it leads, and leaves storage, networking and the
+/// formation of a cluster to you. A server provides those, and accepts writes and reads at any
+/// member. It forwards each write to the leader, retries it across changes of the leader without
+/// applying it twice, and returns once its own state machine has applied it.
 ///
 /// ```swift
 /// let server = try await RaftServer(Counter(), at: address, in: "data", peers: addresses)
@@ -15,24 +20,28 @@ import RaftSockets
 /// }
 /// ```
 ///
-/// Messages travel over `RaftTCPTransport`, unless ``ServerOptions/makeTransport`` is set. A server that
-/// is created from a directory uses `RaftFileStore`,
-/// and `Configuration.writeBytesMax` can be raised to 1 KiB less than 64 MiB. For other
-/// stores and limits, pass the stores and ``ServerOptions``.
+/// Messages travel over `RaftTCPTransport`, unless ``ServerOptions/makeTransport`` is set. A server
+/// that is created from a directory uses `RaftFileStore`, with which `Configuration.writeBytesMax`
+/// can be raised to 1 KiB less than 64 MiB. For other stores and limits, pass the stores and
+/// ``ServerOptions``.
 public final class RaftServer<Machine: StateMachine>: Sendable {
   /// The node, for its metrics and events, and for all requests that only the leader takes.
   public let node: RaftNode<Machine>
   /// This server as a member of a cluster, with the address at which other servers reach it.
   public let member: Member
 
+  /// The node together with the services that forward its writes and run its timers and effects.
   let replica: ReplicaService<Machine>
+  /// Whether this server runs its replica itself, or a host runs it as one of its groups.
   let role: ServerRole
+  /// The options, port and monitors, which a host's server shares with the replicas of its groups.
   let shared: SharedResources
   let logger: NodeLogger
   let transfers: BackupTransfers
-  /// `nil` without ``ServerOptions/backups``, and for the replica of a group.
+  /// Takes scheduled backups; `nil` without ``ServerOptions/backups``, and for the replica of a
+  /// group.
   let backups: BackupScheduler?
-  /// Set when corruption is found for which the server must stop.
+  /// Is fulfilled when corruption is found for which the server must stop.
   let corruption = Promise<StorageError>()
 
   /// Opens the directory and the port of a server that forms a cluster with its peers, or joins theirs.
@@ -122,7 +131,10 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// The node is created by the caller, whose module compiles it for its machine.
+  /// Opens the port, and assembles a standalone server around the node that `makeNode` returns.
+  ///
+  /// The caller creates the node, so that the compiler can specialize it for the state machine in
+  /// the caller's module.
   @usableFromInline
   init(
     _ id: NodeID, _ logStore: any LogStore, _ options: ServerOptions,
@@ -142,12 +154,14 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       self.backups = try options.backups.map {
         try BackupScheduler($0, clock: options.clock, listingFile: ListingFile(beside: logStore))
       }
-      let (address, peers) = try (options.announcedAddress(), options.peerAddresses())
+      let address = try options.announcedAddress()
+      let peers = try options.peerAddresses()
       let transport = try options.openTransport(for: Machine.self, reportingTo: logger)
       opened = transport
       let wrapped = options.wrapTransport(
         options.relocation?.transport(over: transport) ?? transport)
-      // A wrapper may not pass the limit on, and a longer command would block the log.
+      // Restore the transport's size limit, which a wrapper may not forward. A longer command could
+      // never be sent, and would block the log.
       let node = try makeNode(
         WrappingTransport(wrapped, commandBytesMax: transport.commandBytesMax) { peer, _ in peer })
       let endpoint = ServerEndpoint(of: node) {
@@ -160,7 +174,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       self.member = Member(
         id: id, address: "\(address.withPort(port))",
         metadata: metadata, role: options.configuration.role)
-      // A backup is restored by a formation, if need be of one server.
+      // Only a formation restores a backup, so a server without peers forms a cluster with itself.
       let isAlone = peers.isEmpty && options.restore != nil
       let identity = ServerIdentity(
         address: address.port == 0 ? nil : self.member.address,
@@ -174,7 +188,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       await opened?.close()
       throw error
     }
-    (self.logger, self.role) = (logger, .standalone(lifecycle))
+    self.logger = logger
+    self.role = .standalone(lifecycle)
     self.transfers = BackupTransfers(clock: options.clock)
     let caller = formation.memberCaller
     let forwarding = Forwarding(
@@ -197,8 +212,12 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     _ node: RaftNode<Machine>, beside host: RaftServer<GroupRegistry>, caller: any ServiceCaller,
     sharing: SharedForwarding? = nil, eventBudget: EventBudget? = nil, logger: NodeLogger
   ) {
-    (self.node, self.member, self.shared) = (node, host.member, host.shared)
-    (self.logger, self.role, self.backups) = (logger, .group, nil)
+    self.node = node
+    self.member = host.member
+    self.shared = host.shared
+    self.logger = logger
+    self.role = .group
+    self.backups = nil
     self.transfers = BackupTransfers(clock: node.clock)
     self.replica = ReplicaService(
       Forwarding(
@@ -211,19 +230,24 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     host.backups?.archiver?.attach(node)
   }
 
-  /// It is inlined, so that reading one option does not copy all.
+  /// The server's options; the accessor is inlined, so that reading one option does not copy them
+  /// all.
   @inline(__always) var options: ServerOptions { self.shared.options }
   var transport: any ServerTransport { self.shared.transport }
   package var forwarding: Forwarding<Machine> { self.replica.forwarding }
   package var migrator: Migrator<Machine>? { self.replica.migrator }
+  /// Forms or joins the cluster; `nil` for the replica of a group.
   var formation: Formation<Machine>? { self.replica.formation }
 
-  /// The directory of a server that has opened it itself, and can be rebuilt from its peers.
+  /// The data directory, if the server opened it itself and can therefore rebuild it from its
+  /// peers.
   var directory: DataDirectory? {
     if case .standalone(let lifecycle) = self.role { lifecycle.directory } else { nil }
   }
 
-  /// The host whose directory this server runs, while it does.
+  /// The running host whose registry this server replicates; `nil` for any other server.
+  ///
+  /// Setting it also installs the host's handlers for operator calls.
   var host: (any GroupHost)? {
     get {
       guard case .standalone(let lifecycle) = self.role else { return nil }
@@ -243,9 +267,11 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
 
   /// The thread that serves the sockets and runs the node, until ``run()`` returns.
   ///
-  /// A task that prefers this executor writes and reads without a change of threads. It must not
+  /// A task that prefers this executor writes and reads without switching threads. It must not
   /// block or compute for long, since heartbeats wait meanwhile. Start such tasks in
-  /// ``run(alongside:)``. It is the transport's; that of TCP is an `EventLoop`, on which `RaftHTTP` can
+  /// ``run(alongside:)``.
+  ///
+  /// The executor belongs to the transport. With TCP it is an `EventLoop`, on which `RaftHTTP` can
   /// open a port.
   public var executor: any TaskExecutor { self.transport.executor }
 }

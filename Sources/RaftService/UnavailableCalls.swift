@@ -1,9 +1,10 @@
 public import Raft
 public import RaftCluster
 
-// Calls that new users expect, so that the compiler says what to call instead.
+// Unavailable declarations of calls that new users often try, so that the compiler names the right
+// one.
 extension RaftServer {
-  /// A query with a type of its own is read.
+  /// Unavailable; run a query with `read(_:consistency:within:)`.
   @available(*, unavailable, renamed: "read(_:consistency:within:)")
   public func query<Query: RaftOperation>(
     _ query: Query, consistency: ReadConsistency = .linearizable, within limit: Duration = .zero
@@ -11,7 +12,7 @@ extension RaftServer {
 }
 
 extension RaftClient {
-  /// A query with a type of its own is read.
+  /// Unavailable; run a query with `read(_:consistency:within:)`.
   @available(*, unavailable, renamed: "read(_:consistency:within:)")
   public func query<Query: RaftOperation>(
     _ query: Query, consistency: ReadConsistency = .linearizable, within limit: Duration = .zero
@@ -19,7 +20,7 @@ extension RaftClient {
 }
 
 extension RaftHost where Machine: RaftApplication {
-  /// Each replica performs the effects of its group.
+  /// Unavailable; call `performEffects` on each replica, from `runOnEachReplica`.
   @available(
     *, unavailable,
     message:
@@ -30,7 +31,7 @@ extension RaftHost where Machine: RaftApplication {
     _ handler: (Machine.Effect, _ id: String) async throws -> Value?
   ) async throws {}
 
-  /// The same for a handler that expects the number of the attempt.
+  /// Unavailable; to get the number of the attempt, call `performEffects` from `runOnEachReplica`.
   @available(
     *, unavailable,
     message:
@@ -41,7 +42,7 @@ extension RaftHost where Machine: RaftApplication {
     _ handler: (Machine.Effect, _ id: String, _ attempt: Int) async throws -> Value?
   ) async throws {}
 
-  /// The same for a handler that expects the name of the group first.
+  /// Unavailable; `runOnEachReplica` provides the group's name, and a replica for `performEffects`.
   @_disfavoredOverload
   @available(
     *, unavailable,

@@ -1,9 +1,10 @@
 package import Raft
 import RaftCollections
 
-// Chooses the servers of replicas. The registry's commands call this, so a changed choice needs a new
-// version of the registry.
+// Chooses the servers for replicas. The registry's commands call this code while they are applied,
+// so any change to those choices needs a new version of the registry.
 extension GroupRegistry {
+  /// All servers that have registered.
   package var registered: [NodeID] { self.servers.map { NodeID($0.key) } }
 
   /// The servers that take new replicas.
@@ -11,18 +12,23 @@ extension GroupRegistry {
     self.registered.filter { !self.isDraining($0) && !self.profile(of: $0).isExcluded }
   }
 
+  /// Returns the number of replicas that are assigned to a server.
   private func load(of server: NodeID) -> Int { self.servers[server.rawValue]?.replicaCount ?? 0 }
 
-  /// How many of these servers are in the zone of another one.
+  /// Returns how many of `others` are in the zone of `server`; 0 if it has no zone.
   private func neighbors(of server: NodeID, among others: [NodeID]) -> Int {
     guard let zone = self.profile(of: server).zone else { return 0 }
     return others.count { self.profile(of: $0).zone == zone }
   }
 
-  /// The server for one more replica of a group that will have `count`.
+  /// Returns the best server for one more replica of a group that will have `count` replicas.
   ///
-  /// First it gives no zone a majority, then it is not avoided, then its zone has the fewest of the
-  /// group's replicas, and then it has the fewest replicas of all groups.
+  /// These criteria apply, in this order:
+  ///
+  /// - The server does not give its zone a majority of the group.
+  /// - It is not among the avoided servers.
+  /// - Its zone has the fewest of the group's replicas.
+  /// - It has the fewest replicas of all groups.
   func bestServer(
     beside taken: [NodeID], of count: Int, avoiding avoided: [NodeID], except former: NodeID? = nil
   ) -> NodeID? {
@@ -36,6 +42,7 @@ extension GroupRegistry {
     }
   }
 
+  /// Returns the best server to take over the replica on `server`, for a group on `servers`.
   func successor(of server: NodeID, in servers: [NodeID], avoiding avoided: [NodeID] = [])
     -> NodeID?
   {
@@ -43,7 +50,7 @@ extension GroupRegistry {
       beside: servers.filter { $0 != server }, of: servers.count, avoiding: avoided, except: server)
   }
 
-  /// Throws unless another server can take each replica of this one.
+  /// Throws unless each replica on this server can be moved to another server.
   package func checkSuccessors(of server: NodeID) throws(ClusterError) {
     for (name, group) in self.groups
     where group.servers.contains(server) && self.successor(of: server, in: group.servers) == nil {
@@ -52,7 +59,7 @@ extension GroupRegistry {
     }
   }
 
-  /// Whether another server can take any replica of this one.
+  /// Returns whether at least one replica on this server can be moved to another server.
   package func hasSuccessor(of server: NodeID) -> Bool {
     self.load(of: server) > 0
       && self.groups.contains {
@@ -60,7 +67,10 @@ extension GroupRegistry {
       }
   }
 
-  /// Better servers for a group that has fewer than `count` replicas, or a majority in one zone.
+  /// Returns a safer placement for a group that has fewer than `count` replicas, or a majority in
+  /// one zone.
+  ///
+  /// It adds or moves one replica. The result is `nil` if no such step helps.
   package func saferServers(than servers: [NodeID], count: Int, avoiding avoided: [NodeID] = [])
     -> [NodeID]?
   {
@@ -80,9 +90,10 @@ extension GroupRegistry {
     return isMajority(next, in: moved) ? nil : moved
   }
 
-  /// The servers of a group after one move from a server with more replicas to one with fewer.
+  /// Returns a group's placement after the one move that best balances the servers' replica counts.
   ///
-  /// Each such move makes the loads more even and crowds no zone more, so moves never undo each other.
+  /// The result is `nil` if no move helps. Each move makes the counts more even and concentrates
+  /// the group in no zone, so moves never undo each other.
   package func evenerServers(than servers: [NodeID], avoiding avoided: [NodeID]) -> [NodeID]? {
     let free = self.candidates.filter { !servers.contains($0) && !avoided.contains($0) }
     let moves = servers.flatMap { from -> [(from: NodeID, to: NodeID, gain: Int)] in

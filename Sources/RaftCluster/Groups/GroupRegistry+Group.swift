@@ -2,47 +2,59 @@ package import Raft
 import RaftCollections
 
 extension GroupRegistry {
-  /// A replica of a group.
+  /// The assignment of one replica of a group to a server.
   package struct ReplicaAssignment: Hashable, Sendable, Codable {
     package let server: NodeID
+    /// The raw value of the replica's incarnation.
     let number: UInt64
 
     package var incarnation: Incarnation { Incarnation(self.number) }
   }
 
+  /// The registry's record of one group.
   package struct Group: Hashable, Sendable, Codable {
-    /// The number in messages and in the log; it is never used again.
+    /// The number that identifies the group in messages and in the shared log; it is never reused.
     package let number: UInt64
-    /// The replicas that shall vote; none while the group is being removed.
+    /// The replicas that should be the voters; empty while the group is being removed.
     package var assignments: [ReplicaAssignment]
-    /// The replicas that stay until the group's membership has only the assigned ones.
+    /// The replicas that are no longer assigned, and stay until the membership has dropped them.
     package var leaving: [ReplicaAssignment] = []
-    /// The first voters, any of which may bootstrap; none if the group is restored from a backup.
+    /// The initial voters, any of which may bootstrap; empty if the group is restored from a
+    /// backup.
     package var founders: [ReplicaAssignment]
     /// The revision of the registry that last changed the assignments.
     package var revision: UInt64
-    /// While the group is being removed: how many replicas could not commit any more.
+    /// The number of replicas that are too few to commit anything; `nil` unless the group is being
+    /// removed.
+    ///
+    /// The removal is complete once at most this many replicas are left.
     var harmlessCount: Int?
-    /// The servers whose replicas were lost, until their successors vote.
+    /// The servers whose replicas were lost, until the replacements of those are voters.
     package var lost: [NodeID] = []
-    /// The servers that moves have given a replica since the group was settled; it may still be
+    /// The servers that moves have given a replica since the group last settled; those may still be
     /// empty.
     package var arriving: [NodeID] = []
-    /// The version to which its machine is raised.
+    /// The version to which the group's state machine should be raised.
     package var machineVersion: Int?
-    /// The ``lineage`` of the group that it replaces; `nil` if it was created.
+    /// The ``lineage`` of the group that this one replaces; `nil` if it replaces none.
     var inheritedLineage: UInt64?
 
-    /// The number with which the name was created; a replacement keeps it, and a removal ends it.
+    /// The number of the group with which this name was created.
+    ///
+    /// It survives replacements, but not the removal of the name.
     package var lineage: UInt64 { self.inheritedLineage ?? self.number }
     package var isBeingRemoved: Bool { self.harmlessCount != nil }
+    /// The servers of the assigned replicas.
     package var servers: [NodeID] { self.assignments.map(\.server) }
-    /// Whether the assigned replicas that were not lost are too few to refill the others.
+    /// Whether the assigned replicas that were not lost are no majority, and so cannot refill the
+    /// others.
     package var hasLostMajority: Bool {
       !Redundancy(of: self.servers) { !self.lost.contains($0) }.works()
     }
 
-    /// The servers in the order of a successor's replicas, the first of which is filled from the backup.
+    /// Returns the group's servers with the avoided ones last.
+    ///
+    /// A successor's replicas are assigned in this order, and the first is filled from the backup.
     package func servers(preferringAllBut avoided: [NodeID]) -> [NodeID] {
       self.servers.filter { !avoided.contains($0) } + self.servers.filter(avoided.contains)
     }
@@ -54,17 +66,17 @@ extension GroupRegistry {
     }
   }
 
-  /// The group that is being filled in order to take over this name.
+  /// Returns the group that is being filled in order to take over this name, if any.
   package func successor(of name: String) -> Group? {
     self.allCounterparts[name].flatMap { $0.isBeingRemoved ? nil : $0 }
   }
 
-  /// The group that has lost this name, for as long as it may still serve.
+  /// Returns the group that has lost this name to a successor, for as long as it could still serve.
   package func predecessor(of name: String) -> Group? {
     self.allCounterparts[name].flatMap { $0.isBeingRemoved ? $0 : nil }
   }
 
-  /// The group, the successor or the predecessor with this name and number.
+  /// Returns the group, successor or predecessor that has this name and number.
   package func group(_ name: String, number: UInt64) -> Group? {
     [self.groups[name], self.allCounterparts[name]].compactMap(\.self).first { $0.number == number }
   }

@@ -7,14 +7,17 @@ extension GroupRegistry {
     number: UInt64, identity: (name: String, incarnation: Incarnation)?
   )
 
-  /// The numbers of the replicas that this registry neither assigns, nor is known to have given up.
+  /// Returns the numbers of a server's replicas that this registry cannot account for.
+  ///
+  /// The registry accounts for a replica if it assigns it now, or provably assigned it earlier and
+  /// then gave it up. Any other replica may come from a history that the registry has lost.
   ///
   /// - Parameters:
-  ///   - stored: The replicas of one server.
-  ///   - server: That server.
-  ///   - store: The incarnation of its store.
-  ///   - isContinuous: Whether the server's copy of the registry is the one that it has last followed, in
-  ///     the same generation. It may still have been rolled back.
+  ///   - stored: The replicas on the server's disk.
+  ///   - server: The server.
+  ///   - store: The incarnation of the server's store.
+  ///   - isContinuous: Whether the server's copy of the registry is the one that it last followed,
+  ///     in the same generation. That copy may still have been rolled back.
   package func unknownReplicas(
     among stored: [StoredReplica], of server: NodeID, in store: Incarnation, isContinuous: Bool
   ) -> [UInt64] {
@@ -22,7 +25,8 @@ extension GroupRegistry {
     for (name, group) in self.groups { names[group.number] = name }
     for (name, group) in self.allCounterparts { names[group.number] = name }
     var unknown: [UInt64] = []
-    // These were given up if the registry had assigned them before that revision.
+    // Replicas that are not assigned now. Each was given up if the registry assigned it before the
+    // revision that is stored with it.
     var unproven: [Incarnation: (number: UInt64, revision: UInt64)] = [:]
     for (number, identity) in stored {
       guard number <= self.lastNumber,
@@ -42,6 +46,7 @@ extension GroupRegistry {
         unproven[identity.incarnation] = (number, group?.revision ?? self.revision)
       }
     }
+    // An incarnation is a hash of the store and the revision, so try the earlier revisions.
     for count in (0..<self.revision % (1 << 32)).reversed() {
       guard !unproven.isEmpty else { break }
       for recoveries in 0...self.revision >> 32 {

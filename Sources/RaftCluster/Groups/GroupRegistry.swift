@@ -3,21 +3,32 @@ package import RaftCollections
 import RaftSessions
 package import Synchronization
 
-/// The registry of groups and of their servers: a state machine that all hosts replicate.
+/// The state machine that lists all groups and the servers of their replicas; all hosts replicate
+/// it.
 ///
-/// Only the registry creates and removes replicas. Each gets an incarnation that is never given out
-/// again, so a replica that was removed, or lost, cannot come back empty under its old one.
+/// Hosts must agree on which replicas exist, even after crashes and lost disks. So the registry
+/// records the desired placement, and each host follows it. After a move or a loss, a group is
+/// ``unsettled`` until its leader has made the Raft membership match the assignments.
 ///
-/// Version 2 adds zones, servers without replicas, and versions of the groups' machine. It comes into
-/// force with the first use of one of them.
+/// Invariant: only the registry creates and removes replicas, and it gives each an incarnation that
+/// is never used again. So a replica that was removed or lost cannot come back empty under its old
+/// identity.
 ///
-/// Version 3 replaces a group. Its *successor* is filled while it serves, and one entry then gives the name
-/// to the successor. The former group is now the *predecessor*, and is removed. Hosts withhold the new group
-/// from callers until the predecessor can no longer serve, so a name never has two groups in service.
+/// Version 2 adds zones, servers that take no replicas, and versions of the groups' state machine.
+/// It comes into force with the first use of one of these.
+///
+/// Version 3 can replace a group. A *successor* is filled while the group still serves, and one
+/// entry then gives the name to the successor. The former group becomes the *predecessor*, and is
+/// removed. Hosts withhold the new group from callers until the predecessor can no longer serve, so
+/// a name never has two groups in service.
 package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codable {
+  /// A server that has registered.
   struct Server: Hashable, Sendable, Codable {
+    /// The incarnation of the server's store, which changes when its data is lost.
     var store: UInt64
+    /// The number of groups that have a replica assigned to the server.
     var replicaCount = 0
+    /// Whether the server's replicas are being moved away, so that it gets no new ones.
     var isDraining = false
 
     private enum CodingKeys: String, CodingKey {
@@ -26,43 +37,55 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     }
   }
 
+  /// Identifies a group that has changed.
   package struct Change: Hashable, Sendable, Codable {
     package let name: String
     package let number: UInt64
   }
 
-  /// How many of the last changes are kept.
+  /// How many of the most recent changes are kept at most.
   ///
-  /// They are replicated state, so only a test that has all hosts in its own process may lower this.
+  /// The changes are replicated state, so only a test that runs all hosts in its own process may
+  /// lower this.
   package static let changesMax = Atomic(2048)
 
+  /// The groups by name, including those that are being removed.
   package private(set) var groups = SortedMap<String, Group>()
-  /// The successor or the predecessor of each name that has one; `nil` if none has, as before version 3.
+  /// The successor or the predecessor of each name that has one.
+  ///
+  /// It is `nil` instead of empty, so that the encoding stays as it was before version 3.
   private var counterparts: SortedMap<String, Group>?
-  /// The groups whose memberships may differ from their assignments.
+  /// The names of the groups whose memberships may differ from their assignments; the values are
+  /// unused.
   package private(set) var unsettled = SortedMap<String, Bool>()
-  /// Grows with each change of a group; its upper 32 bits count the recoveries.
+  /// A counter that grows with each change of a group; its upper 32 bits count unsafe recoveries.
   package private(set) var revision: UInt64 = 0
-  /// The version of the machine with which new groups begin.
+  /// The state machine version with which new groups start; `nil` if it was never raised.
   package private(set) var machineVersion: Int?
+  /// The registered servers, by node ID.
   private(set) var servers = SortedMap<UInt64, Server>()
+  /// The profiles of servers, by node ID; `nil` until the first one is set.
   private var profiles: SortedMap<UInt64, Profile>?
+  /// The last number that was given to a group.
   package private(set) var lastNumber: UInt64 = 0
-  /// The last changes, so that hosts need not compare all groups.
+  /// The most recent changes, one per revision, so that hosts need not compare all groups.
   private(set) var changes: [Change] = []
 
   package init() {}
 
+  /// Returns a server's profile, or the default one if it has none.
   package func profile(of server: NodeID) -> Profile {
     self.profiles?[server.rawValue] ?? Profile()
   }
 
-  /// The groups that have changed after a revision; `nil` if that is too long ago.
+  /// Returns the changes after a revision; `nil` if they are no longer kept, or it is in the
+  /// future.
   package func changes(after revision: UInt64) -> [Change]? {
     revision <= self.revision && self.revision - revision <= self.changes.count
       ? self.changes.suffix(Int(self.revision - revision)) : nil
   }
 
+  /// Returns the incarnation of a server's store; `nil` if the server has not registered.
   package func store(of server: NodeID) -> Incarnation? {
     self.servers[server.rawValue].map { Incarnation($0.store) }
   }
@@ -71,7 +94,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     self.servers[server.rawValue]?.isDraining == true
   }
 
-  /// Whether a group still needs a replica on this server.
+  /// Returns whether any group still needs a replica on this server, even one that is moving away.
   package func needs(_ server: NodeID) -> Bool {
     self.servers[server.rawValue]?.replicaCount ?? 0 > 0
       || self.unsettled.contains {
@@ -89,20 +112,27 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     }
   }
 
-  /// Skips the numbers and incarnations that lost entries may have given to replicas.
+  /// Prepares for service after an unsafe recovery or a restore, in which entries may have been
+  /// lost.
+  ///
+  /// It skips the group numbers and incarnations that the lost entries may have given out.
   package mutating func continueAfterRecovery(at index: LogIndex) {
-    // The index is a time, and so tells two recoveries of one copy apart. Numbers have 40 bits.
+    // The index derives from the time, and so distinguishes two recoveries of the same copy. Group
+    // numbers have 40 bits.
     self.lastNumber = max(self.lastNumber + 1 << 24, index.rawValue >> 14)
     self.revision += 1 << 32 + index.rawValue % 4096
-    // Lost entries may have completed a replacement, so hosts must set these replicas aside.
+    // Lost entries may have completed a replacement. Forget all counterparts, so that hosts set
+    // their replicas aside.
     self.counterparts = nil
-    // A founder that has deleted its replica after a forgotten move would begin the group again.
-    // Without any founders, the group would pass for one that a restore has reserved.
+    // Invalidate the founders' incarnations. Otherwise a founder that deleted its replica after a
+    // move that is now forgotten would bootstrap the group again. The list cannot be emptied,
+    // because a group without founders counts as reserved for a restore.
     for (name, group) in self.groups {
       self.groups[name]?.founders = group.founders.map { .init(server: $0.server, number: 0) }
     }
   }
 
+  /// Carries out a command, and returns whether it changed anything.
   private mutating func perform(_ command: Command) throws(ClusterError) -> Bool {
     switch command {
     case .register(let server, let store):
@@ -135,7 +165,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
       guard self.servers.removeValue(forKey: server.rawValue) != nil else { return false }
       self.noteLoss(of: server)
     case .renew(let name, let assignment):
-      // The others must be able to commit the change.
+      // The other replicas must be a majority, so that they can commit the membership change.
       guard let group = self.groups[name], group.assignments.contains(assignment),
         group.assignments.count > 2,
         self.unsettled[name] == nil
@@ -144,7 +174,9 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     case .settle(let name, let revision):
       guard var group = self.groups[name], group.revision == revision, self.unsettled[name] != nil
       else { return false }
-      (group.leaving, group.lost, group.arriving) = ([], [], [])
+      group.leaving = []
+      group.lost = []
+      group.arriving = []
       self.put(group, named: name, isSettled: true)
     case .rebuilt(let name, let revision):
       guard self.groups[name]?.revision == revision else { return false }
@@ -180,7 +212,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     return true
   }
 
-  /// The group with this name, unless it is being removed.
+  /// Returns the group with this name; throws `notFound` if there is none, or it is being removed.
   package func group(_ name: String) throws(ClusterError) -> Group {
     guard let group = self.groups[name], !group.isBeingRemoved else {
       throw ClusterError(.notFound, "there is no group '\(name)'")
@@ -188,10 +220,10 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     return group
   }
 
-  /// The group as it is when its removal begins.
+  /// Returns a copy of the group in which all replicas are leaving, which starts its removal.
   private func beginningRemoval(of group: Group, named name: String) -> Group {
     var removed: Group = group
-    // In the middle of a move, the voters are not known here.
+    // During a move the registry does not know the voters, so every replica must be deleted.
     removed.harmlessCount = self.unsettled[name] == nil ? group.assignments.count / 2 : 0
     removed.leaving = group.assignments + group.leaving
     removed.assignments = []
@@ -204,12 +236,13 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
   /// The successors and predecessors, by the names of their groups.
   package var allCounterparts: SortedMap<String, Group> { self.counterparts ?? SortedMap() }
 
+  /// Creates an empty successor on the group's servers, and discards any earlier successor.
   private mutating func stage(_ name: String, after: UInt64?, avoiding avoided: [NodeID])
     throws(ClusterError)
   {
     let group: Group = try self.group(name)
     guard max(group.number, self.successor(of: name)?.number ?? 0) <= after ?? .max else {
-      // The later successor may be the client's own, if that has not learnt its number.
+      // The newer successor may be the client's own, if the response with its number was lost.
       throw ClusterError(
         .invalid,
         "a later replacement or creation of it has taken over, or a response was lost: repeat if "
@@ -230,6 +263,8 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     self.putCounterpart(successor, named: name)
   }
 
+  /// Gives the name to the successor with this number; returns `false` if that has already
+  /// happened.
   private mutating func swap(_ name: String, to number: UInt64) throws(ClusterError) -> Bool {
     let group: Group = try self.group(name)
     guard group.number != number else { return false }
@@ -244,6 +279,9 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     return true
   }
 
+  /// Notes that a server's replica of the predecessor is gone.
+  ///
+  /// The predecessor is forgotten once too few replicas remain to commit anything.
   private mutating func removeReplica(on server: NodeID, ofPredecessorOf name: String) {
     guard var predecessor = self.predecessor(of: name),
       predecessor.leaving.contains(where: { $0.server == server })
@@ -253,7 +291,9 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     self.putCounterpart(isHarmless ? nil : predecessor, named: name)
   }
 
-  /// Sets or removes the counterpart of a name; the change lists the one that hosts may have to delete.
+  /// Sets or removes the successor or predecessor of a name, and records that as a change.
+  ///
+  /// A removal records the number of the removed group, so that hosts can delete its replicas.
   private mutating func putCounterpart(_ counterpart: Group?, named name: String) {
     guard let changed: Group = counterpart ?? self.counterparts?[name] else { return }
     var all: SortedMap<String, Group> = self.allCounterparts
@@ -264,6 +304,8 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
 
   // MARK: Placing
 
+  /// Creates a group on the chosen servers, and adds the best other servers until there are
+  /// `count`.
   private mutating func create(
     _ name: String, on chosen: [NodeID], count: Int, avoiding avoided: [NodeID], _ isRestored: Bool
   ) throws(ClusterError) -> Bool {
@@ -279,7 +321,8 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     }
     try self.check(servers, keeping: [])
     self.lastNumber += 1
-    // The first assigned replica bootstraps, and so becomes the leader.
+    // The first assigned replica bootstraps the group, and so becomes its leader. Rotate that role
+    // among the servers that are not avoided.
     let present = servers.filter { !avoided.contains($0) }.sorted()
     if !isRestored, !present.isEmpty {
       let first = present[Int(self.lastNumber % UInt64(present.count))]
@@ -293,6 +336,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     return true
   }
 
+  /// Throws unless the servers are distinct, and each that is not in `kept` may take a new replica.
   private func check(_ servers: [NodeID], keeping kept: [NodeID]) throws(ClusterError) {
     guard !servers.isEmpty, Set(servers).count == servers.count else {
       throw ClusterError(.invalid, "a group needs at least one server, and each only once")
@@ -306,6 +350,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     }
   }
 
+  /// Starts or stops draining a server; starting throws unless all its replicas can be moved.
   private mutating func drain(_ server: NodeID, _ isDraining: Bool, avoiding avoided: [NodeID])
     throws(ClusterError)
   {
@@ -315,6 +360,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     if isDraining { self.moveReplicas(of: server, avoiding: avoided) }
   }
 
+  /// Moves each replica of a server to another server, as far as one is available.
   private mutating func moveReplicas(of server: NodeID, avoiding avoided: [NodeID]) {
     for (name, group) in self.groups where group.servers.contains(server) {
       guard let successor = self.successor(of: server, in: group.servers, avoiding: avoided) else {
@@ -324,6 +370,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     }
   }
 
+  /// Assigns a group to these servers, and marks the replicas on all others as leaving.
   private mutating func move(_ group: Group, named name: String, to servers: [NodeID]) {
     var group = group
     let known = group.assignments + group.leaving
@@ -335,13 +382,15 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     self.put(group, named: name, isSettled: false)
   }
 
-  /// Notes that all replicas of a server are gone.
+  /// Notes that all replicas on a server are gone.
   private mutating func noteLoss(of server: NodeID) {
     for (name, group) in self.groups { self.replace(server, in: group, named: name) }
     for (name, _) in self.allCounterparts { self.removeReplica(on: server, ofPredecessorOf: name) }
   }
 
-  /// Notes that the server's replica of a group is gone; an assigned one starts again empty.
+  /// Notes that a server's replica of a group is gone.
+  ///
+  /// If the replica is still assigned, it gets a new incarnation, and starts again empty.
   private mutating func replace(_ server: NodeID, in group: Group, named name: String) {
     guard (group.assignments + group.leaving).contains(where: { $0.server == server }) else {
       return
@@ -355,19 +404,26 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     self.put(group, named: name, isSettled: group.isBeingRemoved)
   }
 
-  /// The incarnation differs from all earlier ones, since each ``put`` raises the revision.
+  /// Returns an assignment with a new incarnation, which derives from the store and the revision.
+  ///
+  /// It differs from all earlier ones on that server, because each change raises the revision.
   private func newAssignment(on server: NodeID) -> ReplicaAssignment {
     let store = self.servers[server.rawValue]?.store ?? 0
     return ReplicaAssignment(
       server: server, number: Self.assignmentNumber(in: store, at: self.revision))
   }
 
+  /// Returns the incarnation of a replica that is assigned to this store at this revision.
   static func assignmentNumber(in store: UInt64, at revision: UInt64) -> UInt64 {
     [store, revision].map(\.littleEndian).withUnsafeBytes(Fingerprint.of)
   }
 
+  /// Stores a changed group, raises the revision, and updates the servers' replica counts.
+  ///
+  /// A group that is being removed is dropped once too few replicas remain to commit anything.
   private mutating func put(_ group: Group, named name: String, isSettled: Bool) {
-    // A successor has the servers of its group, and cannot follow a move or the loss of a disk.
+    // Discard the successor. It shares its group's servers, and cannot follow a move or a lost
+    // disk.
     if !isSettled || group.isBeingRemoved, self.successor(of: name) != nil {
       self.putCounterpart(nil, named: name)
     }
@@ -384,6 +440,7 @@ package struct GroupRegistry: SynchronousStateMachine, RecoveringMachine, Codabl
     self.unsettled[name] = isSettled ? nil : true
   }
 
+  /// Raises the revision, and appends the group to ``changes``; a full list loses its older half.
   private mutating func noteChange(of number: UInt64, named name: String) {
     self.revision += 1
     let changesMax = Self.changesMax.load(ordering: .relaxed)

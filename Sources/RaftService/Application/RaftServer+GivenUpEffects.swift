@@ -1,15 +1,17 @@
 public import RaftCluster
 
 extension RaftServer where Machine: RaftApplication {
-  /// Gives the side effects that are given up another attempt, as from a dead-letter queue; call it on any server.
+  /// Retries the side effects that are given up, as from a dead-letter queue; call it on any
+  /// server.
   ///
-  /// Each effect is retried once, the oldest first, even if it is given up again during the call. The call does not
-  /// wait for the last attempts. But it leaves a quarter of the backlog, and of the capacity of each queue, to new
-  /// effects, so with many effects it goes at the pace of the handler.
+  /// Each effect is retried once, oldest first, even if it is given up again during the call. The
+  /// call does not wait for the last attempts to end. It leaves a quarter of the backlog, and of
+  /// each queue's capacity, free for new effects. With many effects, it therefore proceeds at the
+  /// pace of the handler.
   ///
   /// - Parameters:
-  ///   - queue: Only the effects of the queue whose name has these bytes; `nil` for all.
-  ///   - name: Only the effects whose name has these bytes; `nil` for all.
+  ///   - queue: Selects the effects of the queue with exactly this name; `nil` for all.
+  ///   - name: Selects the effects with exactly this name; `nil` for all.
   ///   - limit: How long the call may go without progress.
   /// - Returns: How many effects were retried.
   /// - Throws: `ClusterError`, of the kind `outcomeUnknown` if some effects may have been retried.
@@ -21,14 +23,15 @@ extension RaftServer where Machine: RaftApplication {
       GivenUpPass(.retry, queue: queue, name: name), within: limit)
   }
 
-  /// Drops the side effects that are given up, without applying their completions again; call it on any server.
+  /// Removes the side effects that are given up; call it on any server.
   ///
-  /// An effect that someone else retries at the same time may be removed all the same, as by
-  /// ``removeEffect(_:within:)``. Its completion never takes that for a success.
+  /// Their completions are not applied again. An effect that someone else retries at the same time
+  /// may still be removed, as by ``removeEffect(_:within:)``. Its completion never sees that as a
+  /// success.
   ///
   /// - Parameters:
-  ///   - queue: Only the effects of the queue whose name has these bytes; `nil` for all.
-  ///   - name: Only the effects whose name has these bytes; `nil` for all.
+  ///   - queue: Selects the effects of the queue with exactly this name; `nil` for all.
+  ///   - name: Selects the effects with exactly this name; `nil` for all.
   ///   - limit: How long the call may go without progress.
   /// - Returns: How many effects were removed.
   /// - Throws: `ClusterError`, of the kind `outcomeUnknown` if some effects may have been removed.

@@ -5,7 +5,10 @@ import RaftConcurrency
 extension RaftServer {
   /// Replicates an operation from any server, applies it exactly once, and returns its response.
   ///
-  /// The key and the limit are those of a write of a command.
+  /// The operation is retried across changes of the leader, until `limit` has passed. An
+  /// idempotency `key` of 1 to 256 bytes makes your own retries safe too: for
+  /// ``ServerOptions/keyLifetime``, the same operation with that key gets the first response, and
+  /// is not applied again.
   ///
   /// - Throws: The operation's own error; `ClusterError`, which says whether the operation may have
   ///   taken effect.
@@ -17,10 +20,10 @@ extension RaftServer {
     return try OperationResult.get(Operation.self, from: response)
   }
 
-  /// Replicates operations in one call, as for commands, and returns the response or the error of
-  /// each.
+  /// Replicates several operations in one call, and returns the response or the error of each.
   ///
-  /// An operation that throws does not stop the later ones.
+  /// Each is applied exactly once and in order, but they are not a transaction. An operation that
+  /// throws does not stop the later ones.
   public func write<Operation: WriteOperation>(
     contentsOf operations: [Operation], within limit: Duration = .seconds(10)
   ) async throws(ClusterError) -> [Result<Operation.Response, any Error>]
@@ -74,7 +77,7 @@ extension RaftServer where Machine: RaftApplication {
     self.events(after: try await self.eventPosition(within: limit))
   }
 
-  /// The position of the last event of all writes that any server has acknowledged.
+  /// Returns the position of the last event, as of all writes that any server has acknowledged.
   public func eventPosition(within limit: Duration = .seconds(10)) async throws(ClusterError)
     -> EventPosition
   {
@@ -83,11 +86,14 @@ extension RaftServer where Machine: RaftApplication {
 
   /// Performs the side effects of committed commands, until the server stops or the task is cancelled.
   ///
-  /// Call it once on every server; the handler runs on the one that leads. An effect is repeated with
-  /// the same ID until its handler has returned and that is in the log, so the receiver should drop
-  /// IDs that it has seen. After a failure it waits a second, and twice as long after each further
-  /// one, up to five minutes. Other effects go on meanwhile, so effects have no order. An effect's `EffectRetries`
-  /// and `EffectQueue` change that, and the handler can throw an `EffectFailure`.
+  /// Call it once on every server; the handler runs on the one that leads. An effect is repeated
+  /// with the same ID until its handler has returned and that is recorded in the Raft log. The
+  /// receiver should therefore drop IDs that it has already seen.
+  ///
+  /// After a failure, an effect is retried with exponential backoff, from one second up to five
+  /// minutes. Other effects continue meanwhile, so effects have no order. An effect's
+  /// `EffectRetries` and `EffectQueue` change these defaults, and the handler can throw an
+  /// `EffectFailure` to choose what follows.
   ///
   /// - Parameters:
   ///   - concurrency: How many effects are performed at once.
@@ -105,10 +111,11 @@ extension RaftServer where Machine: RaftApplication {
     }
   }
 
-  /// Performs side effects in that way, with a handler that also gets the number of the attempt, from 1.
+  /// Performs side effects with a handler that also receives the number of the attempt, from 1.
   ///
-  /// The count survives a failover. An attempt that a change of the leader has cut short may be repeated under its
-  /// number, or beyond the effect's limit.
+  /// The count survives a failover. An attempt that a change of the leader has cut short may be
+  /// repeated with the same number, or beyond the effect's limit of attempts. In all else, this
+  /// works like the variant without that number.
   public func performEffects(
     concurrency: Int = 16, timeout: Duration = .seconds(60),
     _ handler:
@@ -123,10 +130,11 @@ extension RaftServer where Machine: RaftApplication {
     }
   }
 
-  /// Performs side effects in that way, with a handler that returns a value to the effect's completion.
+  /// Performs side effects with a handler that returns a value to the effect's completion.
   ///
-  /// The completion gets it from `EffectOutcome.value(as:)`. For effects with different results, return an enumeration.
-  /// A value of over 64 KiB is dropped with an error in the log, and its effect still succeeds.
+  /// The completion reads it with `EffectOutcome.value(as:)`. For effects with different results,
+  /// return an enumeration. A value of over 64 KiB is dropped with an error in the log output, and
+  /// its effect still succeeds. In all else, this works like the variant without a value.
   public func performEffects<Value: Codable & Sendable>(
     returning type: Value.Type, concurrency: Int = 16, timeout: Duration = .seconds(60),
     _ handler: @escaping @Sendable (Machine.Effect, _ id: String) async throws -> Value?
@@ -151,6 +159,7 @@ extension RaftServer where Machine: RaftApplication {
     }
   }
 
+  /// Whether the shutdown of this replica, or of its server or host, has begun.
   private var isStopping: Bool {
     self.replica.stopping.current != nil || self.shared.stopping.current != nil
   }
@@ -169,10 +178,12 @@ extension RaftServer where Machine: RaftApplication {
     try await self.replica.application.pendingTimers(limit: count, within: limit)
   }
 
-  /// Ends the pause after a side effect's failure, and returns whether it was pending; call it on any server.
+  /// Retries a failed side effect now, without waiting for its retry delay; call it on any server.
   ///
-  /// An attempt that has begun is not repeated, and the count of failures stays. An effect that was given up
-  /// gets another attempt, at whose end its completion is applied again.
+  /// An attempt that has begun is not repeated, and the count of failures stays. An effect that was
+  /// given up gets another attempt, at whose end its completion is applied again.
+  ///
+  /// - Returns: Whether the effect was pending.
   @discardableResult
   public func retryEffect(_ id: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> Bool

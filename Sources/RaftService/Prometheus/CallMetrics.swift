@@ -1,13 +1,15 @@
 import Raft
 
 extension CallMonitor {
-  /// The figures of each name, in the text format of Prometheus; groups have no label, since they may be many.
+  /// The metrics of each operation and query, in the text format of Prometheus.
+  ///
+  /// There is no label for the group, because a host may have very many.
   var prometheusText: String {
     let rows: [(labels: String, figures: CallFigures)] =
       self.figures(of: .sinceStart, groupsMax: 0).names
       .map { (labels: $0.name.labels, figures: $0.figures) }.sorted { $0.labels < $1.labels }
     var running: [String: Double] = [:]
-    // The longest call of each name comes first.
+    // Keep the first running call of each name, which is the longest.
     for call in self.slowCalls where call.end == nil && running[call.name.labels] == nil {
       running[call.name.labels] = call.duration / .seconds(1)
     }
@@ -33,6 +35,7 @@ extension CallMonitor {
 }
 
 extension CallName {
+  /// The Prometheus labels for this name, with backslashes, quotes and newlines escaped.
   fileprivate var labels: String {
     var name: String = ""
     for scalar in self.text.unicodeScalars {

@@ -14,7 +14,7 @@ struct NodeStateGauges {
   var failuresTolerated: Int?
   var problems: [ReplicaProblem] = []
   var logLeadSeconds: Int?
-  /// That of the disk of a host's groups.
+  /// The fault of the disk that holds a host's groups, if any.
   var hostFault: StorageTrouble?
 
   private var metrics: Metrics { self.standing.metrics }
@@ -123,6 +123,7 @@ extension RaftServer {
     get async { await self.prometheusText(groups: self.host?.problems ?? []) }
   }
 
+  /// Returns the server's metrics, including the given problems of a host's groups.
   func prometheusText(groups: [ServerHealth.Problem]) async -> String {
     // The groups of a host are not measured one by one.
     let measures: MetricsCollector? =

@@ -61,7 +61,8 @@ struct LossWatch {
 extension RaftServer {
   /// Lets the node of a standalone server repair its data from members and configured peers.
   func allowRepairs(of logStore: any LogStore) {
-    let (options, own) = (self.options, self.member.address.lowercased())
+    let options = self.options
+    let own = self.member.address.lowercased()
     let listed = ((try? options.peerAddresses()) ?? []).filter { $0 != own }
     var repair = RepairOptions(caller: self.transport, history: self.shared.repairs)
     repair.isEnabled = options.repairsCorruption
@@ -80,13 +81,13 @@ extension RaftServer {
     }
   }
 
-  /// What operators should know about the repairs of this server.
+  /// Warnings for operators about this server's past repairs, and about one that cannot proceed.
   var repairWarnings: [String] {
     let totals = self.shared.repairs.totals
     let done = totals.last.map {
       "repairs of corrupt data since its start: \(totals.count), the last of \($0); check its disk"
     }
-    // A starting server says it in its readiness.
+    // While the server is starting, its readiness already reports the obstacle.
     return [self.node.identity == nil ? nil : self.node.repairObstacle, done].compactMap { $0 }
   }
 }
