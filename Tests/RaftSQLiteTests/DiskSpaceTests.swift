@@ -26,6 +26,24 @@ struct DiskSpaceTests {
     withExtendedLifetime(replica) {}
   }
 
+  @Test("Each server of a process measures its disk after each MiB that its own databases write")
+  func measuredPerServer() throws {
+    let replicas: [Replica] = try (0..<4).map { _ in try Replica() }
+    let ledgers: [DiskLedger] = (0..<2).map { _ in DiskLedger(reserveSize: 0) }
+    let counts = Guarded([0, 0])
+    for (index, replica) in replicas.enumerated() {
+      replica.machine.store.observeDisk(ledgers[index % 2]) { _ in
+        counts.withLock { $0[index % 2] += 1 }
+        return false
+      }
+    }
+    // Replicas write in step, so a count for the whole process would reach each MiB at one of them.
+    for _ in 0..<20 {
+      for replica in replicas { replica.machine.store.layer.space.noteWritten(1 << 18) }
+    }
+    #expect(counts.withLock { $0 } == [10, 10])
+  }
+
   @Test("The free bytes are measured at the same depth of the stack each time")
   func measurementDepth() throws {
     let replica = try Replica()

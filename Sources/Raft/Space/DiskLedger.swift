@@ -88,6 +88,8 @@ package final class DiskLedger: Sendable {
   private let low = Atomic(false)
   private let tight = Atomic(false)
   private let isTrialRequested = Atomic(false)
+  /// The bytes that all databases on this disk have written.
+  private let databaseBytes = Atomic(0)
   /// The sum of the byte counts of all claims.
   fileprivate let claims = Atomic(0)
 
@@ -156,6 +158,15 @@ package final class DiskLedger: Sendable {
       self.low.store(isLow, ordering: .relaxed)
       self.tight.store(slack - next.size - next.size / 4 < 4 * reserve, ordering: .relaxed)
     }
+  }
+
+  /// Counts bytes that a database has written, and returns whether the disk should be measured.
+  ///
+  /// That is so after each MiB. All databases of a host count together, since many small ones fill
+  /// a disk too. Servers in one process count apart, or one could miss every measurement.
+  package func isMeasurementDue(afterWriting byteCount: Int) -> Bool {
+    let (before, after) = self.databaseBytes.wrappingAdd(byteCount, ordering: .relaxed)
+    return before >> 20 != after >> 20
   }
 
   // MARK: A limit that the file system does not show

@@ -14,9 +14,6 @@ final class DiskSpace: Sendable {
     let handler: @Sendable (DiskEvent) -> Bool
   }
 
-  /// Of all databases, since many small ones fill a disk too.
-  private static let writtenBytes = Atomic(0)
-
   /// `nil` until a node observes the disk.
   let node = Guarded<Node?>(nil)
   /// The free bytes, if they are known.
@@ -73,8 +70,10 @@ final class DiskSpace: Sendable {
 
   /// Looks at the disk after each MiB, since a short entry can change many pages.
   func noteWritten(_ count: Int) {
-    let (before, after) = Self.writtenBytes.wrappingAdd(count, ordering: .relaxed)
-    guard before >> 20 != after >> 20, let node = self.node.withLock({ $0 }) else { return }
+    let isDue: Bool = self.node.withLock {
+      $0?.ledger.isMeasurementDue(afterWriting: count) == true
+    }
+    guard isDue, let node = self.node.withLock({ $0 }) else { return }
     // A checkpoint writes the pages once more.
     node.ledger.noteWritten(2 << 20)
     _ = node.handler(.written)
