@@ -14,7 +14,7 @@ extension LogWriter {
   mutating func prepare(for size: Int) throws(StorageError) {
     let start = self.encoder.position.offset
     let room = self.tail.room(
-      behindBatchOf: start + size - self.encoder.synced.offset,
+      afterBatchOf: start + size - self.encoder.synced.offset,
       rest: self.segmentSize - start - size)
     try self.allocate(
       for: size, through: start + size + min(Self.margin, self.segmentSize / 4) + room)

@@ -31,7 +31,7 @@ struct TailPlacement: Sendable {
   ///
   /// `rest` is the space left in the segment after the batch. It bounds the gap, since a larger
   /// batch would begin a new segment.
-  mutating func room(behindBatchOf size: Int, rest: Int) -> Int {
+  mutating func room(afterBatchOf size: Int, rest: Int) -> Int {
     let wanted = min(Self.gapMax, rest + Stripe.blockSize, max(2 * size, self.gap - self.gap / 16))
     self.gap = max(Stripe.blockSize, wanted)
     return self.gap + 5 * Stripe.blockSize + size / 256
