@@ -1,3 +1,5 @@
+import Foundation
+import RaftConcurrency
 import RaftMemoryStore
 import RaftTCPTransport
 import TestPace
@@ -34,13 +36,66 @@ struct OtherTransportTests {
     func close() async { await self.base.close() }
   }
 
-  enum Kind: CaseIterable {
-    case inProcess, minimal, wrappedTCP
+  /// Sends Raft's own messages as JSON with a `MessageTransport`, and only service calls with its base.
+  private struct OverMessages: ServerTransport {
+    let base: any ServerTransport
+    let receivers: Guarded<[String: MessageReceiver]>
+    private let address = Guarded<String?>(nil)
 
-    func makeTransport(in network: InProcessNetwork) throws -> any ServerTransport {
+    init(base: any ServerTransport, receivers: Guarded<[String: MessageReceiver]>) {
+      self.base = base
+      self.receivers = receivers
+    }
+
+    func connection(to member: Member) -> any PeerConnection {
+      let messages = MessageTransport { [receivers] request, member, _ in
+        guard let receiver = receivers.withLock({ $0[member.address] }) else {
+          throw TransportError.unreachable("nobody listens at \(member.address)")
+        }
+        return try Self.throughJSON(await receiver.respond(to: try Self.throughJSON(request)))
+      }
+      return messages.connection(to: member)
+    }
+
+    func serve(_ endpoint: ServerEndpoint, at address: String) async throws -> String {
+      self.receivers.withLock { $0[address] = MessageReceiver(for: endpoint) }
+      self.address.withLock { $0 = address }
+      return try await self.base.serve(endpoint, at: address)
+    }
+
+    func call(
+      _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
+    ) async throws(TransportError) -> [UInt8] {
+      try await self.base.call(name, body, at: address, member: member, within: limit)
+    }
+
+    func close() async {
+      if let address = self.address.withLock({ $0.take() }) {
+        self.receivers.withLock { $0[address] = nil }
+      }
+      await self.base.close()
+    }
+
+    private static func throughJSON<Value: Codable>(_ value: Value) throws -> Value {
+      try JSONDecoder().decode(Value.self, from: JSONEncoder().encode(value))
+    }
+  }
+
+  /// What the transports of one test share.
+  struct Network {
+    let inProcess = InProcessNetwork()
+    let receivers = Guarded<[String: MessageReceiver]>([:])
+  }
+
+  enum Kind: CaseIterable {
+    case inProcess, minimal, messages, wrappedTCP
+
+    func makeTransport(in network: Network) throws -> any ServerTransport {
       switch self {
-      case .inProcess: network.makeTransport()
-      case .minimal: Minimal(base: network.makeTransport())
+      case .inProcess: network.inProcess.makeTransport()
+      case .minimal: Minimal(base: network.inProcess.makeTransport())
+      case .messages:
+        OverMessages(base: network.inProcess.makeTransport(), receivers: network.receivers)
       case .wrappedTCP: Minimal(base: try TCPTransport(for: Entries.self))
       }
     }
@@ -48,7 +103,7 @@ struct OtherTransportTests {
 
   @Test("Servers form a cluster, forward, lock, and serve operators", arguments: Kind.allCases)
   func servers(_ kind: Kind) async throws {
-    let network = InProcessNetwork()
+    let network = Network()
     let configure: (inout ServerOptions) -> Void = {
       $0.makeTransport = { try kind.makeTransport(in: network) }
       $0.allowsOperators = true
@@ -81,7 +136,7 @@ struct OtherTransportTests {
 
   @Test("Hosts forward, move and back up their groups", arguments: Kind.allCases)
   func hosts(_ kind: Kind) async throws {
-    let network = InProcessNetwork()
+    let network = Network()
     try await LoopbackCluster<RaftHost<Entries>>.run(addresses: 3) { site in
       let hosts = try await site.startHosts { _ in
         Entries()
