@@ -1,4 +1,2 @@
-#if SQLite
 // One import is enough for a program with a server.
 @_exported public import RaftService
-#endif
