@@ -111,3 +111,8 @@ enum Isolated: SQLiteApplication { @MainActor static var migrations = ["CREATE T
 let types: ([String].Type, [SQL].Type, SQLiteMigrations.Type) = (
   Private.DeclaredMigrations.self, Public.DeclaredMigrations.self, Shop.DeclaredMigrations.self
 )
+
+func serverWithoutPeers() async throws {
+  // expected-warning @+1 {{use RaftServer(_:id:at:in:peers:configure:)}}
+  _ = try await RaftServer(id: 1, machine: Tags(), at: "127.0.0.1:7001", in: "data")
+}

@@ -107,7 +107,9 @@ struct MissingFileTests {
     let directory = try TemporaryDirectory(prefix: "raft-missing-")
     defer { directory.remove() }
     let path = directory.path + "/data"
-    let server = try await RaftServer(id: 1, machine: Entries(), at: "127.0.0.1:0", in: path) { _ in
+    let server = try await serverWithoutPeers(
+      id: 1, machine: Entries(), at: "127.0.0.1:0", in: path
+    ) { _ in
     }
     // Without the server's own tasks, only the sync can notice it.
     let running = Task { try await server.node.run() }

@@ -22,7 +22,7 @@ struct RaftServerTests {
   private static func open(
     _ id: NodeID, at address: String = "127.0.0.1:0", in directory: String
   ) async throws -> RaftServer<RecordingMachine> {
-    try await RaftServer(id: id, machine: RecordingMachine(), at: address, in: directory)
+    try await serverWithoutPeers(id: id, machine: RecordingMachine(), at: address, in: directory)
   }
 
   /// Runs the body beside a server, and shuts it down.
@@ -38,7 +38,7 @@ struct RaftServerTests {
   @Test("It founds a cluster, and has what was written when it starts again")
   func restart() async throws {
     try await Self.withDirectory { directory in
-      let first = try await RaftServer(
+      let first = try await serverWithoutPeers(
         id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: directory, metadata: ["api": "a"]
       )
       #expect(first.member.metadata == ["api": "a"])
@@ -48,7 +48,7 @@ struct RaftServerTests {
         try await node.wait(for: .servingLeader, within: Self.limit)
         #expect(try await node.write([1]) == 1)
       }
-      let second = try await RaftServer(
+      let second = try await serverWithoutPeers(
         id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: directory,
         advertising: "server-1:7")
       #expect(second.member.address == "server-1:7")
@@ -199,7 +199,7 @@ struct RaftServerTests {
         _ = try await Self.open(1, at: "0.0.0.0:0", in: directory)
       }
       #expect(error?.description.contains("advertising") == true)
-      let open = try await RaftServer(
+      let open = try await serverWithoutPeers(
         id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: directory,
         advertising: "server-1:0")
       await open.shutdown()

@@ -6,7 +6,7 @@ public import RaftSockets
 public import Logging
 #endif
 
-// Initializers for servers without peers. A deprecation would break builds that treat warnings as errors.
+// Initializers of earlier releases. They take no peers, so the program must bootstrap the cluster itself.
 extension RaftServer {
   /// Opens the directory and the port; ``run()`` starts the node.
   ///
@@ -28,6 +28,10 @@ extension RaftServer {
   ///     warnings and errors go to standard error.
   /// - Throws: `StorageError` if the directory cannot be used, `TCPTransportError` if the port cannot
   ///   be opened, `ConfigurationError` if the configuration breaks a rule. Each says what to do.
+  @available(
+    *, deprecated,
+    message: "use RaftServer(_:id:at:in:peers:configure:), which forms the cluster from its peers"
+  )
   @_documentation(visibility: internal)
   @inlinable
   public convenience init(
@@ -46,6 +50,10 @@ extension RaftServer {
   /// Opens the directory and the port, for a machine that applies its commands without waiting.
   ///
   /// The parameters and the errors are the same as for other machines.
+  @available(
+    *, deprecated,
+    message: "use RaftServer(_:id:at:in:peers:configure:), which forms the cluster from its peers"
+  )
   @_documentation(visibility: internal)
   @inlinable
   public convenience init(
@@ -67,6 +75,10 @@ extension RaftServer {
   /// Opens the directory and the port for a server that logs to swift-log.
   ///
   /// The other parameters and the errors are those of the initializer without a logger.
+  @available(
+    *, deprecated,
+    message: "use RaftServer(_:id:at:in:peers:configure:), which forms the cluster from its peers"
+  )
   @_documentation(visibility: internal)
   @inlinable
   public convenience init(
@@ -85,6 +97,10 @@ extension RaftServer {
 
   /// Opens the directory and the port for a server that logs to swift-log, and whose machine applies
   /// its commands without waiting.
+  @available(
+    *, deprecated,
+    message: "use RaftServer(_:id:at:in:peers:configure:), which forms the cluster from its peers"
+  )
   @_documentation(visibility: internal)
   @inlinable
   public convenience init(
