@@ -55,10 +55,22 @@ UPGRADES = $(foreach name,upgrade fleet-upgrade machine-upgrade application-upgr
 INTERFACES := ".ci/timed examples .ci/check-examples && .ci/timed interface .ci/check-interface"
 
 .PHONY: $(PARTS) endurance prove prove-mutants alerts monitoring dashboard released plain-test test-times install-packages
-.PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves bench-embedded fix demo rehearse chaos upgrade clean
+.PHONY: help help-all verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves bench-embedded fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
 help:
+	@echo "make demo          a cluster that loses its leader and no data"
+	@echo "make build         everything, with the traits whose libraries are installed"
+	@echo "make test          all tests, with those traits"
+	@echo "make test-engine   the tests of the protocol and of the style, which are the quickest"
+	@echo "make fix           format the Swift sources"
+	@echo "make verify        what CI checks"
+	@echo "make docs          the API reference: .build/docs"
+	@echo "make dist          stripped programs, such as raftctl: .build/dist"
+	@echo "make clean         remove everything that was built"
+	@echo "make help-all      all targets: parts of the tests, long checks, benchmarks"
+
+help-all:
 	@echo "make test-library  builds and runs the tests of the library, without programs and simulator"
 	@echo "make test-engine  builds and runs a part of the tests; so do test-core, test-storage, test-network,"
 	@echo "               test-server, test-simulator, test-programs and test-fleet"
@@ -69,7 +81,7 @@ help:
 	@echo "  make scripts   the syntax of the shell scripts"
 	@echo "  make links     files, headings, paths and symbols that the documents name"
 	@echo "  make build     everything, warnings being errors"
-	@echo "  make test      all tests: swift test; verify-all sets SWIFT_RAFT_TEST_DEPTH=full"
+	@echo "  make test      all tests; verify-all sets SWIFT_RAFT_TEST_DEPTH=full"
 	@echo "  make examples  the programs in the documents compile, and the first one runs"
 	@echo "  make interface  programs written for the newest release, or RELEASED, still compile"
 	@echo "  make upgrade   rolling upgrades under load: of programs and an application from that release, and of a machine"
@@ -81,7 +93,7 @@ help:
 	@echo "  make outside   packages outside of this one pass their tests and run clusters"
 	@echo "  make dependency  the last commit as a dependency: by version and from an archive, both build systems"
 	@echo "  make dist-check  a cluster of the programs of make dist, without the toolchain"
-	@echo "  make docs      the API reference, warnings being errors: .build/docs"
+	@echo "  make docs      the API reference with all traits, warnings being errors: .build/docs"
 	@echo "  make simulate  fixed seeds of simulated clusters, in a release build"
 	@echo "  make prove     TLC checks the specification and traces of the engine; exhaustive searches; needs a JDK"
 	@echo "  make demos     the demos of the programs, and the example cluster"
@@ -89,7 +101,7 @@ help:
 	@echo "  make bench-check  instructions, allocations and memory of fixed workloads; installs valgrind"
 	@echo "  make kqueue    the event loop with kqueue instead of epoll, as on macOS"
 	@echo "  make cross     what has changed, or TARGETS, type-checks for macOS and musl; installs their headers"
-	@echo "  make traits    faults, benchmarks and pages with RocksDB, SQLite and TLS; installs their libraries"
+	@echo "  make traits    faults and benchmarks with RocksDB, SQLite and TLS; installs their libraries"
 	@echo "  make memory    the servers under 512 MiB, with the largest requests"
 	@echo "  make alerts    the alert rules for Prometheus; fetches promtool"
 	@echo "  make monitoring  faults of real servers and hosts fire those rules; fetches Prometheus"
@@ -119,7 +131,7 @@ verify: lint manifest scripts links
 	@echo "verified"
 
 # The parts with traits come first, since a change of traits rebuilds everything.
-verify-all: install-packages verify monitoring dashboard older-releases traits plain-test release outside dependency dist-check docs simulate prove demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross memory alerts
+verify-all: install-packages verify monitoring dashboard older-releases traits docs plain-test release outside dependency dist-check simulate prove demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross memory alerts
 	@echo "verified, with the long checks"
 
 older-releases:
@@ -172,8 +184,9 @@ build:
 released:
 	@.ci/timed released .ci/build-released
 
-test:
-	@.ci/timed test $(SWIFT) test
+test: BUILD_FLAGS = $(shell .ci/clean-build-flags)
+test: build
+	@.ci/timed test $(SWIFT) test --skip-build
 
 test-times: build
 	@.ci/test-times '$(FILTER)'
@@ -209,7 +222,8 @@ dist:
 dist-check: dist
 	@.ci/timed dist-check .ci/check-dist
 
-docs:
+docs: export SWIFT_RAFT_TRAITS = RocksDB,SQLite,TLS
+docs: install-packages
 	@.ci/timed docs .ci/build-docs
 
 interface: build
