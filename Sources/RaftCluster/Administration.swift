@@ -145,8 +145,8 @@ package struct Administration<Machine: StateMachine>: Sendable {
     async -> ClusterError?
   {
     guard self.node.isLeader else { return ClusterError(.unavailable, "the leader is changing") }
-    // This closes the gate for new attempts. Removals and transfers call it after their other
-    // checks, so that one which cannot succeed holds up no side effect.
+    // This closes the gate for new attempts. Each request calls it after its other checks, so that
+    // one which cannot succeed holds up no side effect.
     func runningAttempts() -> ClusterError? {
       guard waitsForAttempts, self.endsLeadership(request),
         self.application?.attemptGate.close() == false
@@ -165,8 +165,8 @@ package struct Administration<Machine: StateMachine>: Sendable {
         return ClusterError(error)
       }
     case .makeLearner(let id), .promote(let id):
-      if let error = runningAttempts() { return error }
-      return await self.changeRole(of: id, toVoter: request == .promote(id), within: limit)
+      return await self.changeRole(
+        of: id, toVoter: request == .promote(id), within: limit, unless: runningAttempts)
     case .describe(let member, let expected):
       do { try await self.node.changeMembership(.updateMembers([member]), if: expected) } catch {
         return ClusterError(error)
@@ -206,9 +206,11 @@ package struct Administration<Machine: StateMachine>: Sendable {
   /// Promotes a learner or makes a member a permanent learner, and waits until that is committed.
   ///
   /// For a promotion it only marks the learner, which the leader promotes once it has caught up.
-  private func changeRole(of id: NodeID, toVoter: Bool, within limit: Duration) async
-    -> ClusterError?
-  {
+  ///
+  /// - Parameter lastObstacle: Is asked after all other checks have passed.
+  private func changeRole(
+    of id: NodeID, toVoter: Bool, within limit: Duration, unless lastObstacle: () -> ClusterError?
+  ) async -> ClusterError? {
     let judged = self.node.metrics.effectiveMembership
     guard let membership = judged.membership, var member = membership.member(id) else {
       return ClusterError(.notFound, "server \(id) is not a member")
@@ -221,6 +223,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
     if toVoter, !isVoter, await !self.mostRespond(of: [id]) {
       return ClusterError(.unavailable, "node \(id) does not respond")
     }
+    if let error = lastObstacle() { return error }
     let known = member
     member.staysLearner = !toVoter
     member.isPromotedWhenCaughtUp = toVoter && !isVoter

@@ -54,6 +54,19 @@ struct PlannedHandoverTests {
     }
   }
 
+  @Test("A demotion of the leader that cannot succeed holds up no attempt")
+  func failedDemotion() async throws {
+    try await Checkout.run { cluster, _ in
+      try await cluster.crash(.follower)
+      let leader: RaftServer<Checkout> = try await cluster.leader
+      await #expect(throws: ClusterError.self) {
+        try await leader.demoteMember(leader.node.id, within: .seconds(2))
+      }
+      try await cluster.charge(Charge(name: "a"))
+      #expect(try await cluster.ends(after: 1) == ["a succeeded 1"])
+    }
+  }
+
   @Test("A preferred server takes over from a leader that is always busy, and quick queues go on")
   func preferredLeader() async throws {
     try await Checkout.run {
