@@ -15,7 +15,7 @@ import RaftSockets
 /// ```swift
 /// let server = try await RaftServer(Counter(), at: address, in: "data", peers: addresses)
 /// try await server.runUntilTerminated {
-///   print(try await server.write(1))  // at any server, exactly once
+///   print(try await server.write(Add(amount: 1)))  // at any server, exactly once
 ///   …
 /// }
 /// ```

@@ -6,7 +6,7 @@ import RaftService
 ///
 /// ```swift
 /// try await TestCluster.run(Counter()) { cluster in
-///   try await cluster.follower.write(1)
+///   try await cluster.follower.write(Add(amount: 1))
 ///   try await cluster.crash(.leader)
 ///   try await cluster.advance(by: .seconds(3600))
 ///   #expect(try await cluster.leader.read { $0.count } == 1)

@@ -10,7 +10,7 @@ import RaftFiles
 /// let host = try await RaftHost(at: address, in: "data", peers: addresses) { _ in Counter() }
 /// try await host.runUntilTerminated {
 ///   try await host.createGroup("acme")
-///   print(try await host.group("acme").write(1))
+///   print(try await host.group("acme").write(Add(amount: 1)))
 ///   …
 /// }
 /// ```
