@@ -131,6 +131,21 @@ struct ArchiveUploadTests {
     }
   }
 
+  @Test("Retention deletes a file of the log only after its upload")
+  func pendingOutlivesRetention() async throws {
+    try await self.run(servers: 1, every: 10, keeping: 2) { cluster in
+      try await Self.write(1...5, to: cluster)
+      self.bucket.set(.failsForLog)
+      let time: Timestamp = try await Self.write(6...12, to: cluster)
+      try await Self.write(13...80, to: cluster)
+      self.bucket.set(.works)
+      try await Self.write(81...110, to: cluster)
+      #expect(try await self.bucket.site.numbers(until: .time(time)) == Array(1...12))
+      #expect(try await self.bucket.site.archive().ranges.count == 1)
+      #expect(self.bucket.localNames(of: 1, ending: ".log").count <= 30)
+    }
+  }
+
   @Test(
     "Files that are lost before their upload leave a gap that a base ends", arguments: [1, 3])
   func lostFiles(servers: Int) async throws {

@@ -9,6 +9,8 @@ final class TestBucket: Sendable {
   /// How the bucket treats an upload.
   enum Mode {
     case works, fails, hangs
+    /// It takes backups, but no files of the archived log.
+    case failsForLog
   }
 
   /// Its root is the bucket.
@@ -47,6 +49,8 @@ final class TestBucket: Sendable {
     switch self.mode.withLock({ $0 }) {
     case .works: break
     case .fails: throw StorageError(.io, "the bucket is down")
+    case .failsForLog:
+      if file.name.contains("/log/") { throw StorageError(.io, "the bucket takes no log") }
     case .hangs:
       _ = await Promise<Void>().value()
       throw CancellationError()

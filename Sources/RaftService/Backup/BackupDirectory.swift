@@ -95,9 +95,13 @@ struct BackupDirectory: Sendable {
   /// file's entries were applied, but backup n + 2 includes them. The decision rests on these
   /// numbers, so a wrong clock cannot delete what a kept backup needs.
   ///
-  /// - Parameter time: Files from this time on are kept regardless, in seconds since 1970.
-  func removeLog(before oldest: Int, keepingSince time: Int = .max, _ files: any FileSystem) throws
-  {
+  /// - Parameters:
+  ///   - time: Files from this time on are kept regardless, in seconds since 1970.
+  ///   - kept: Further files of entries that are kept.
+  func removeLog(
+    before oldest: Int, keepingSince time: Int = .max, except kept: Set<ArchiveName> = [],
+    _ files: any FileSystem
+  ) throws {
     let lastNumber: Int = oldest - 2
     // All names begin with their number, and only the few that are old enough need to be parsed.
     let names: [String] = try ArchiveName.names(in: self.logs, files).filter { name in
@@ -108,7 +112,7 @@ struct BackupDirectory: Sendable {
       try files.removeIfPresent(FilePath.joining(self.logs, name))
     }
     for number in names.compactMap(Self.logNumber) {
-      try self.removeEntries(numbered: number, files) { $0.time < time }
+      try self.removeEntries(numbered: number, files) { $0.time < time && !kept.contains($0) }
     }
   }
 

@@ -220,9 +220,11 @@ final class BackupWriter: Sendable {
     by retention: BackupRetention, in directory: BackupDirectory, _ logger: NodeLogger
   ) async {
     do {
-      try await self.volume.run {
+      try await self.volume.run { files in
+        // A file that waits for its upload is the only copy, however old it is.
+        let pending = Set(try directory.allRecords(files).values.flatMap(\.pendingLogs))
         try directory.removeLog(
-          before: retention.firstWithLog, keepingSince: retention.logSince, $0)
+          before: retention.firstWithLog, keepingSince: retention.logSince, except: pending, files)
       }
     } catch {
       logger.log(.warning, "old log archive is not deleted", ["reason": error])
