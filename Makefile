@@ -65,7 +65,7 @@ help:
 	@echo "make test-engine   the tests of the protocol and of the style, which are the quickest"
 	@echo "make fix           format the Swift sources"
 	@echo "make verify        what CI checks"
-	@echo "make docs          the API reference: .build/docs"
+	@echo "make docs          the API reference, in .build/docs; installs the libraries of the traits"
 	@echo "make dist          stripped programs, such as raftctl: .build/dist"
 	@echo "make clean         remove everything that was built"
 	@echo "make help-all      all targets: parts of the tests, long checks, benchmarks"
@@ -87,13 +87,13 @@ help-all:
 	@echo "  make upgrade   rolling upgrades under load: of programs and an application from that release, and of a machine"
 	@echo "  make mutants-check  every known bug has its place in the sources, and its row"
 	@echo "make verify-all  the above, and the long checks:"
-	@echo "  make plain-test  swift test, without traits and on the sample"
+	@echo "  make plain-test  swift test, without traits and on the sample; a missing trait is named"
 	@echo "  make release   everything, as a release build"
 	@echo "  make older-releases  interface and upgrade for the other releases"
 	@echo "  make outside   packages outside of this one pass their tests and run clusters"
 	@echo "  make dependency  the last commit as a dependency: by version and from an archive, both build systems"
 	@echo "  make dist-check  a cluster of the programs of make dist, without the toolchain"
-	@echo "  make docs      the API reference with all traits, warnings being errors: .build/docs"
+	@echo "  make docs      the API reference with all traits, warnings being errors: .build/docs; installs their libraries"
 	@echo "  make simulate  fixed seeds of simulated clusters, in a release build"
 	@echo "  make prove     TLC checks the specification and traces of the engine; exhaustive searches; needs a JDK"
 	@echo "  make demos     the demos of the programs, and the example cluster"
@@ -193,6 +193,7 @@ test-times: build
 
 plain-test:
 	@SWIFT_RAFT_TRAITS= SWIFT_RAFT_TEST_DEPTH=sample .ci/timed plain-test $(SWIFT) test
+	@.ci/timed missing-traits .ci/check-missing-traits
 
 # The parts share a build directory, which has no debug information. FILTER selects tests.
 $(PARTS): test-%:
