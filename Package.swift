@@ -471,7 +471,7 @@ if case var pending = names(in: "SWIFT_RAFT_ONLY"), !pending.isEmpty {
   var kept: Set<String> = []
   while let name = pending.popLast() {
     guard let target = package.targets.first(where: { $0.name == name }) else {
-      fatalError("SWIFT_RAFT_ONLY names \(name), which is no target")
+      fatalError("SWIFT_RAFT_ONLY names \(name), which is not a target")
     }
     guard kept.insert(name).inserted else { continue }
     for dependency in target.dependencies {

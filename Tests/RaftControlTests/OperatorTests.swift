@@ -235,7 +235,7 @@ struct OperatorTests {
     }
     try await Self.with(servers: 1) { _, addresses, _ in
       let report = try await Self.run("backup", "restore", path, addresses[0])
-      #expect(report.note?.contains("is no host") == true)
+      #expect(report.note?.contains("is not a host") == true)
     }
   }
 

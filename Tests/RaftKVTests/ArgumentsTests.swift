@@ -236,7 +236,7 @@ struct ArgumentsTests {
   func badAddress(line: String) {
     let error = #expect(throws: UsageError.self) { try Invocation(line.words) }
     #expect(error?.code == .unusable)
-    #expect(error?.problem.contains("is no socket address") == true)
+    #expect(error?.problem.contains("is not a socket address") == true)
     #expect(error?.text(of: "raft-kv").contains("\n") == false)
   }
 }

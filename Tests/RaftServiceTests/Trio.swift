@@ -35,12 +35,12 @@ struct Trio: Sendable {
       .seconds(5), .seconds(6)
     )
     configuration.appendTimeout = .seconds(5)
+    let opener: any LoggingServerOpener = DeprecatedLoggingInitializer()
     var servers: [RaftServer<RecordingMachine>] = []
     for (index, logger) in self.loggers.enumerated() {
       servers.append(
-        try await RaftServer(
-          id: NodeID(UInt64(index + 1)), machine: RecordingMachine(), at: "127.0.0.1:0",
-          in: "\(directory)/\(index)", configuration: configuration, logger: logger))
+        try await opener.open(
+          NodeID(UInt64(index + 1)), in: "\(directory)/\(index)", configuration, logger))
     }
     self.servers = servers
   }
@@ -78,5 +78,22 @@ struct Trio: Sendable {
 /// Waits until the task is cancelled.
 func untilCancelled() async {
   for await _ in AsyncStream<Never>.makeStream().stream {}
+}
+
+/// A call through a protocol gives no deprecation warning, which would be an error in a strict build.
+private protocol LoggingServerOpener: Sendable {
+  func open(_ id: NodeID, in directory: String, _ configuration: Configuration, _ logger: Logger)
+    async throws -> RaftServer<RecordingMachine>
+}
+
+private struct DeprecatedLoggingInitializer: LoggingServerOpener {
+  @available(*, deprecated)
+  func open(_ id: NodeID, in directory: String, _ configuration: Configuration, _ logger: Logger)
+    async throws -> RaftServer<RecordingMachine>
+  {
+    try await RaftServer(
+      id: id, machine: RecordingMachine(), at: "127.0.0.1:0", in: directory,
+      configuration: configuration, logger: logger)
+  }
 }
 #endif

@@ -25,7 +25,7 @@ struct InfluxTests {
     ("/write", "[w] " + (0..<70).map { "v\($0)=1" }.joined(separator: ","), "204 "),
     (
       "/write", "b v=1\nb v=x",
-      #"400 {"error":"partial write: line 2, v: 'x' is no number dropped=1"}"#
+      #"400 {"error":"partial write: line 2, v: 'x' is not a number dropped=1"}"#
     ),
     ("/api/v2/write", "b", #"400 {"code":"invalid","message":"unable to parse: line 1"#),
     ("/api/v2/write?precision=d", "b v=1", #"400 {"code":"invalid""#),

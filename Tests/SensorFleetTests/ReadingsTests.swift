@@ -35,7 +35,7 @@ struct ReadingsTests {
         Reading(device, at: 1_700_000_060_000, ["t": 22]),
       ])
     #expect(rows.leftOut.map(\.field) == ["state"])
-    #expect(rows.rejected.map(\.description) == [#"row 3, state: "only text" is no number"#])
+    #expect(rows.rejected.map(\.description) == [#"row 3, state: "only text" is not a number"#])
   }
 
   @Test("Any name comes back from the lines that the client writes")

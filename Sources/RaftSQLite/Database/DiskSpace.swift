@@ -97,7 +97,7 @@ final class DiskSpace: Sendable {
     return value
   }
 
-  /// The same for a write that does not go through SQLite.
+  /// Repeats a write that does not go through SQLite for as long as it lacks space; blocks.
   func retrying(_ write: () throws -> Void) throws {
     try self.retrying { (result: Result<Void, any Error>) in
       guard case .failure(let error as FileError) = result else { return false }

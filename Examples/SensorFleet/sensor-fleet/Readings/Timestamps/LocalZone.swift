@@ -25,7 +25,7 @@ enum LocalZone: Equatable, Sendable {
     else {
       throw FieldError(
         field,
-        "'\(text)' is not an offset such as +01:00, and no zone of \(directory) such as Europe/Paris"
+        "'\(text)' is neither an offset such as +01:00 nor a zone of \(directory) such as Europe/Paris"
       )
     }
     self = .named(text)
