@@ -1,4 +1,5 @@
 #if SQLite
+import Raft
 import RaftConcurrency
 import RaftFiles
 import TestPace
@@ -117,6 +118,25 @@ struct PageBufferTests {
     }
     let size = try SystemFileSystem().status(of: store.path + "-wal")?.size
     #expect(size ?? .max < 40_000_000)
+  }
+
+  @Test("No more pages wait in memory than a nearly full disk allows between checkpoints")
+  func nearlyFullDisk() throws {
+    let log = try Self.log()
+    let store = log.follower.machine.store
+    let ledger = DiskLedger(reserveSize: 0)
+    ledger.update { $0.free = 8 << 20 }
+    store.observeDisk(ledger) { _ in false }
+    let pagesMax: Int = store.layer.space.logPagesMax
+    #expect(pagesMax == 64)
+    try store.use { try $0.commit(notes: []) }
+    var lagMax: Int = 0
+    // Each row adds a page.
+    for rows in 1...600 {
+      try log.execute("INSERT INTO t VALUES (\(rows), zeroblob(3000))")
+      lagMax = max(lagMax, rows - Int(store.byteCount) / Page.size)
+    }
+    #expect(lagMax <= 2 * pagesMax)
   }
 
   @Test("Large changes, changes of the schema and a VACUUM may follow pages in memory")

@@ -89,14 +89,16 @@ final class PageBuffer: PageSource, @unchecked Sendable {
 
   /// Ends a batch in memory; returns `false` if the caller must commit it, after the pages in the log.
   ///
-  /// - Parameter logPagesMax: The length of the log at which the caller has to make a checkpoint.
+  /// - Parameter logPagesMax: The length of the log at which the caller has to make a checkpoint. The
+  ///   pages in memory count towards it, since a nearly full disk has room for no more than that.
   func hold(_ commit: Commit, below logPagesMax: Int) throws(StorageError) -> Bool {
     try self.locked {
       let now = ContinuousClock.now
       self.lastBatch = now
       guard let due = self.pending?.due else { return false }
       self.pending?.commit = commit
-      guard now < due, !self.isFull, self.logPages < logPagesMax else {
+      let pageCount: Int = self.logPages + self.overlay.pages.count
+      guard now < due, !self.isFull, pageCount < logPagesMax else {
         try self.write()
         return false
       }
