@@ -89,16 +89,19 @@ final class PageBuffer: PageSource, @unchecked Sendable {
 
   /// Ends a batch in memory; returns `false` if the caller must commit it, after the pages in the log.
   ///
-  /// - Parameter logPagesMax: The length of the log at which the caller has to make a checkpoint. The
-  ///   pages in memory count towards it, since a nearly full disk has room for no more than that.
-  func hold(_ commit: Commit, below logPagesMax: Int) throws(StorageError) -> Bool {
+  /// - Parameters:
+  ///   - logPagesMax: The length of the log at which the caller has to make a checkpoint.
+  ///   - affordable: How many pages the disk has room for between two checkpoints. No more wait in
+  ///     memory, since the measurements of the disk do not include them.
+  func hold(_ commit: Commit, below logPagesMax: Int, affordable: Int) throws(StorageError) -> Bool
+  {
     try self.locked {
       let now = ContinuousClock.now
       self.lastBatch = now
       guard let due = self.pending?.due else { return false }
       self.pending?.commit = commit
-      let pageCount: Int = self.logPages + self.overlay.pages.count
-      guard now < due, !self.isFull, pageCount < logPagesMax else {
+      let hasRoom: Bool = !self.isFull && self.overlay.pages.count < affordable
+      guard now < due, hasRoom, self.logPages < logPagesMax else {
         try self.write()
         return false
       }

@@ -85,12 +85,14 @@ final class PageWriter {
   }
 
   /// Ends the batch; returns the number of pages in the write-ahead log, or `nil` if it stays in memory.
-  func commit(through position: LogID, notes: [UInt8], checkpointAt logPages: Int)
+  func commit(through position: LogID, notes: [UInt8], within plan: Writer.Checkpoints)
     throws(StorageError) -> Int?
   {
     self.keep(notes)
     let commit = self.commit(at: position)
-    guard try !self.buffer.hold(commit, below: logPages) else { return nil }
+    let isHeld: Bool = try self.buffer.hold(
+      commit, below: plan.nextLength, affordable: plan.affordable)
+    guard !isHeld else { return nil }
     return try self.log.commit(commit.statePage, of: self.state)
   }
 

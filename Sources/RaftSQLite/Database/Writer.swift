@@ -282,8 +282,7 @@ final class Writer {
     if let pages, let position {
       // This drops the staged pages.
       if self.log.suspendedCount > 256 { self.checkpoints.needsEmptyLog = true }
-      let limit = self.checkpoints.nextLength
-      let count = try pages.commit(through: position, notes: notes, checkpointAt: limit)
+      let count = try pages.commit(through: position, notes: notes, within: self.checkpoints)
       self.readers.noteCommit()
       if self.erasesDeletedRows { self.checkpoints.needsEmptyLog = true }
       guard let count else { return }
