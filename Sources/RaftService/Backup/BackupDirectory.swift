@@ -97,7 +97,7 @@ struct BackupDirectory: Sendable {
   ///
   /// - Parameters:
   ///   - time: Files from this time on are kept regardless, in seconds since 1970.
-  ///   - kept: Further files of entries that are kept.
+  ///   - kept: Further files that are kept.
   func removeLog(
     before oldest: Int, keepingSince time: Int = .max, except kept: Set<ArchiveName> = [],
     _ files: any FileSystem
@@ -108,7 +108,10 @@ struct BackupDirectory: Sendable {
       Int(name.prefix { $0 != "-" }).map { $0 <= lastNumber } == true
     }
     // Delete bases before the entries that follow them.
-    for name in names where (ArchiveName(name) ?? ArchiveName(draft: name))?.time ?? .max < time {
+    for name in names {
+      guard let parsed = ArchiveName(name) ?? ArchiveName(draft: name), parsed.time < time,
+        !kept.contains(parsed)
+      else { continue }
       try files.removeIfPresent(FilePath.joining(self.logs, name))
     }
     for number in names.compactMap(Self.logNumber) {

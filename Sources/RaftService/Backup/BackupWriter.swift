@@ -222,7 +222,8 @@ final class BackupWriter: Sendable {
     do {
       try await self.volume.run { files in
         // A file that waits for its upload is the only copy, however old it is.
-        let pending = Set(try directory.allRecords(files).values.flatMap(\.pendingLogs))
+        let logs: [ArchiveName] = try directory.allRecords(files).values.flatMap(\.pendingLogs)
+        let pending: Set<ArchiveName> = self.storage.pendingBases.union(logs)
         try directory.removeLog(
           before: retention.firstWithLog, keepingSince: retention.logSince, except: pending, files)
       }
