@@ -14,5 +14,8 @@ public protocol SQLiteApplication {}
   *, unavailable,
   message: "add traits: [\"SQLite\"] to the dependency on swift-raft in your Package.swift"
 )
-public struct SQLMachine {}
+public struct SQLMachine {
+  /// Needs the package trait `SQLite`.
+  public init(in directory: String) {}
+}
 #endif
