@@ -1,4 +1,5 @@
 #if SQLite
+import Raft
 import RaftTesting
 import RaftConcurrency
 import RaftFiles
@@ -188,6 +189,23 @@ struct TenantTests {
       #expect(try rowsInFile() == 85)
       for id in [1, 2] { try await cluster.start(id) }
       for id in cluster.ids { #expect(try await Self.rows(of: "a", on: cluster[id]).count == 85) }
+    }
+  }
+
+  @Test("On a nearly full disk, a small write wakes its database instead of waiting in memory")
+  func writesOnNearlyFullDisk() async throws {
+    try await TestCluster.runHosts(machine: Self.machine) { cluster in
+      let store: SQLiteStore = try await Self.create("a", on: cluster[1])
+      func wakesForWrite(free: Int) async throws -> Bool {
+        try await cluster.wait { try cluster[1].nodes.databases.openCount == 0 }
+        let ledger = DiskLedger(reserveSize: 0)
+        ledger.update { $0.free = free }
+        store.observeDisk(ledger) { _ in false }
+        try await cluster[1].group("a").execute("INSERT INTO t VALUES (1)")
+        return try cluster[1].nodes.databases.openCount == 1
+      }
+      #expect(try await !wakesForWrite(free: 1 << 30))
+      #expect(try await wakesForWrite(free: 20 << 20))
     }
   }
 

@@ -5,7 +5,8 @@ import RaftConcurrency
 /// Reopening a database costs as much as twelve small writes, so its changed pages stay in memory:
 /// at most 128 KiB for each database, and 64 MiB for the host. A write that does not fit reopens
 /// the database. Each database holds its own pages; this type only counts them. A crash loses
-/// nothing, because the buffered writes are applied again from the Raft log.
+/// nothing, because the buffered writes are applied again from the Raft log. On a nearly full disk,
+/// the databases buffer no further pages, since a flush might not fit.
 ///
 /// A periodic sweep flushes each database that was idle for one interval, or has had buffered pages
 /// for ten. While many databases are written and the buffer is under three quarters full, it waits
@@ -45,6 +46,8 @@ package final class DeferredWrites: Sendable {
 
   /// The limits on buffered pages of 4 KiB: 128 KiB for a database, and 64 MiB for the host.
   private static let pagesMax = (database: 32, host: 16_384)
+  /// The most bytes that the databases of a host buffer together.
+  package static let bytesMax: Int = DeferredWrites.pagesMax.host * 4096
   /// The number of sweeps after which a database is flushed even if it is still being written.
   ///
   /// It bounds how far the file lags the applied state. A busy host waits ten times as long.

@@ -40,8 +40,10 @@ final class DiskSpace: Sendable {
 
   var availableBytes: Int? { self.available.current() }
   var isTight: Bool { self.node.withLock { $0?.ledger.isTight == true } }
+  /// The free space plus what is left of the reserve, as last measured.
+  var slack: Int { self.node.withLock { $0?.ledger.slack ?? .max } }
   /// The pages after which a checkpoint must come, since it needs as much room again.
-  var logPagesMax: Int { max(16, self.node.withLock { $0?.ledger.slack ?? .max } / 32 / Page.size) }
+  var logPagesMax: Int { max(16, self.slack / 32 / Page.size) }
   /// Whether the next write must fail without being tried.
   var rejectsWrite: Bool {
     self.isSimulated.load(ordering: .relaxed) && self.availableBytes ?? .max < Page.size

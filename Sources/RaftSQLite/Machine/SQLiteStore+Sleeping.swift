@@ -113,6 +113,9 @@ extension SQLiteStore: SleepingStore {
     guard let account, let pages = self.asleep?.pages, !self.hasFailed, part.flags == .last,
       part.number == 0, let end = part.end
     else { return false }
+    // The measurements of the disk do not include buffered pages, so all that a host may buffer
+    // must fit. A flush writes each page to the write-ahead log and to the database.
+    guard self.layer.space.slack >= 2 * DeferredWrites.bytesMax else { return false }
     let write: DeferredWrites.Write = { [weak self] isIdle in
       guard self?.hasDeferredPages == true else { return self?.releaseDeferredPages() ?? () }
       // An error stops the node.
