@@ -195,6 +195,32 @@ struct ArchiveUploadTests {
     }
   }
 
+  @Test("Retention deletes a base only after its upload")
+  func pendingBaseOutlivesRetention() async throws {
+    try await TestCluster.stage(Entries(), peers: 1) { cluster in
+      try await cluster.start(1) { options in
+        options.configuration.snapshotAfter = 10
+        options.configuration.entriesKept = 0
+      }
+      try await Self.write(1...30, to: cluster)
+      try await cluster.stop(1)
+      // The first entries are purged, so the archive has to begin with a base.
+      self.bucket.set(.failsForLog)
+      try await cluster.start(1) { [bucket] options in
+        options.backups = bucket.schedule(of: 1, every: 10, keeping: 2)
+      }
+      try await Self.write(31...35, to: cluster)
+      let bases: [String] = self.bucket.localNames(of: 1, ending: ".base")
+      try #require(bases.count == 1)
+      try await Self.write(36...110, to: cluster)
+      #expect(self.bucket.localNames(of: 1, ending: ".base") == bases)
+      self.bucket.set(.works)
+      try await Self.write(111...170, to: cluster)
+      #expect(self.bucket.names.withLock { $0.contains { $0.hasSuffix(bases[0]) } })
+      #expect(self.bucket.localNames(of: 1, ending: ".base") == [])
+    }
+  }
+
   @Test("After a restart, the age is that of the bucket at once, although the upload hangs")
   func ageAfterRestart() async throws {
     try await self.run(servers: 1) { cluster in
