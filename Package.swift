@@ -160,7 +160,7 @@ let package = Package(
     module(
       "Raft", on: ["RaftCollections", "RaftPlatform", "RaftEngine", "RaftConcurrency", "RaftCodec"]),
     module("RaftHTTP", on: ["RaftCollections", "RaftPlatform", "RaftSockets"]),
-    // Empty unless the trait is on.
+    // Without its trait, it has only declarations that name the trait.
     module(
       "RaftTLS",
       on: ["RaftPlatform", "RaftConcurrency", "RaftFiles", "RaftSockets", .tls("COpenSSL")]),
@@ -176,7 +176,7 @@ let package = Package(
       "RaftMemoryStore", on: ["RaftPlatform", "Raft", "RaftCodec", "RaftConcurrency", "RaftFiles"]),
     module(
       "RaftFileStore", on: ["RaftCollections", "Raft", "RaftCodec", "RaftFiles", "RaftConcurrency"]),
-    // Empty unless the trait is on.
+    // Without its trait, it has only declarations that name the trait.
     module(
       "RaftRocksDBStore",
       on: [
@@ -202,7 +202,7 @@ let package = Package(
         "RaftConcurrency", "RaftFiles", "RaftCluster", "RaftCoordination", "RaftSessions",
         "RaftCodec", "RaftHTTPTransport", "RaftCollections", "RaftHTTP", .tls("RaftTLS"),
       ] + ecosystem),
-    // Empty unless the trait is on.
+    // Without its trait, it has only declarations that name the trait.
     module(
       "RaftSQLite",
       on: [

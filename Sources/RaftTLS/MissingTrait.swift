@@ -9,7 +9,10 @@ public import RaftSockets
   *, unavailable,
   message: "add traits: [\"TLS\"] to the dependency on swift-raft in your Package.swift"
 )
-public struct CertificateAuthority {}
+public struct CertificateAuthority {
+  /// Needs the package trait `TLS`.
+  public init(in directory: String, for cluster: String) throws {}
+}
 
 extension ConnectionSecurity {
   /// Needs the package trait `TLS`.
