@@ -187,6 +187,9 @@ struct QueryBatchTests {
       let results: QueryBatch.Results? = try? await MachineCapabilities<Tables.Machine>()
         .run([self.listed(select), self.listed(select)], at: server, .local, Self.limit)
       #expect(results?.first.contains { $0.byteCount > 0 } != true)
+      // The failure stops the server, which may close the database before the results are judged.
+      await server.shutdown()
+      #expect(!Tables.Machine.isIntact(at: server))
     }
   }
 }

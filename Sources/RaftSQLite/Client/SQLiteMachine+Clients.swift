@@ -96,7 +96,9 @@ extension SQLiteMachine: DatabaseMachine {
     guard let store = (server as? RaftServer<Self>)?.node.durableStore as? SQLiteStore else {
       return false
     }
-    return (try? store.layer.index.check()) != nil
+    // A store that has failed may be closed already, and then has no index to check. It records its
+    // failure before it closes, so the check must come first.
+    return (try? store.layer.index.check()) != nil && !store.hasFailed
   }
 }
 
