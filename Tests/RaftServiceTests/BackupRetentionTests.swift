@@ -2,6 +2,7 @@ import RaftCluster
 import RaftConcurrency
 import RaftFiles
 import RaftTesting
+import TestPace
 import Testing
 
 @testable import RaftService
@@ -96,6 +97,28 @@ struct BackupRetentionTests {
     for schedule in [withoutLog, withoutTime] {
       #expect(throws: ClusterError.self) { try schedule.validate() }
     }
+  }
+
+  @Test(
+    "The archive leaves the room for the next backup that deleting older ones would not free",
+    arguments: [
+      ([500], 564), ([20, 500], 544), ([20, 30, 500], 514), ([500, 500], 64), ([500, 500, 500], 0),
+    ])
+  func reserve(kibibytes: [Int], reserved: Int) async throws {
+    let site = try ArchiveSite()
+    let schedule: BackupSchedule = site.schedule(every: 600, keeping: 24)
+    let directory = BackupDirectory(of: ClusterID(high: 1, low: 2), at: 1, by: schedule)
+    try directory.prepare(withLogs: true, site.files)
+    for (number, size) in zip(1..., kibibytes) {
+      let backup = ScheduledBackup(number: number, time: number * 600, node: 1)
+      try site.files.replaceFile(
+        at: directory.path(of: backup), with: [UInt8](repeating: 0, count: size << 10))
+    }
+    let space = ArchiveSpace(
+      BackupStorage(schedule, clock: SystemClock()),
+      on: BackupVolume(directory: site.root, limit: .generous))
+    let survey = try ArchiveSurvey(of: directory, known: [:], keepsBases: false, site.files)
+    #expect(try await space.reserve(in: directory, after: survey) == reserved << 10)
   }
 
   @Test(

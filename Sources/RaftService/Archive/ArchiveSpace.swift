@@ -23,10 +23,12 @@ final class ArchiveSpace: Sendable {
 
   private struct State {
     var shortage: Shortage = .none
-    /// The newest backup and its size, cached because measuring a host's backup takes a system call
-    /// for each group.
-    var measured: (backup: ScheduledBackup, byteCount: Int)?
-    /// How many bytes of entries this server has written since it measured that backup.
+    /// The sizes of backups, cached because measuring a host's backup takes a system call for each
+    /// group.
+    var backupSizes: [ScheduledBackup: Int] = [:]
+    /// The newest complete backup that a round has found.
+    var newestBackup: ScheduledBackup?
+    /// How many bytes of entries this server has written since it found that backup.
     var writtenCount: Int = 0
   }
 
@@ -63,24 +65,41 @@ final class ArchiveSpace: Sendable {
 
   /// Returns how many bytes the archiver must leave free for the next backup.
   ///
-  /// No reserve is needed with an upload. Unless archiving is stalled, none is needed either while
-  /// there are several backups, since the oldest can be deleted, or while a backup is being
-  /// written.
+  /// Older backups can be deleted for it, so their size counts as free unless archiving is stalled.
+  /// Their number alone would not do, since the state may have grown. No reserve is needed with an
+  /// upload. Unless archiving is stalled, none is needed either while a backup is being written.
   func reserve(in directory: BackupDirectory, after survey: ArchiveSurvey)
     async throws(StorageError) -> Int
   {
-    guard directory.records == nil, let backup = survey.newestBackup,
-      self.needsEarlyBackup || survey.hasSoleBackup && !survey.hasUnfinishedBackup
+    let backups: [ScheduledBackup] = survey.completeBackups
+    let isStalled: Bool = self.needsEarlyBackup
+    guard directory.records == nil, let newest = backups.last,
+      isStalled || !survey.hasUnfinishedBackup
     else { return 0 }
-    if self.state.withLock({ $0.measured?.backup }) != backup {
-      let size: Int = try await self.volume.run { try directory.byteCount(of: backup, $0) }
-      self.state.withLock { state in
-        state.measured = (backup, size)
+    let writtenCount: Int = self.state.withLock { state in
+      if state.newestBackup != newest {
+        state.newestBackup = newest
         state.writtenCount = 0
+        state.backupSizes = state.backupSizes.filter { backups.contains($0.key) }
       }
+      return state.writtenCount
     }
     // Assume that the state has grown by half of the bytes that were archived since.
-    return self.state.withLock { ($0.measured?.byteCount ?? 0) + $0.writtenCount / 2 + 64 << 10 }
+    var reserve: Int = try await self.size(of: newest, in: directory) + writtenCount / 2 + 64 << 10
+    guard !isStalled else { return reserve }
+    for older in backups.dropLast().reversed() where reserve > 0 {
+      reserve -= try await self.size(of: older, in: directory)
+    }
+    return max(reserve, 0)
+  }
+
+  private func size(of backup: ScheduledBackup, in directory: BackupDirectory)
+    async throws(StorageError) -> Int
+  {
+    if let known = self.state.withLock({ $0.backupSizes[backup] }) { return known }
+    let size: Int = try await self.volume.run { try directory.byteCount(of: backup, $0) }
+    self.state.withLock { $0.backupSizes[backup] = size }
+    return size
   }
 
   /// Deletes old files or asks for early backups, and returns whether to retry the round at once.

@@ -8,10 +8,8 @@ import RaftFiles
 struct ArchiveSurvey: Sendable {
   /// The number of the newest scheduled backup that is known.
   let number: Int
-  /// The newest complete backup in the directory.
-  let newestBackup: ScheduledBackup?
-  /// Whether the directory has exactly one complete backup.
-  let hasSoleBackup: Bool
+  /// The complete backups in the directory, oldest first.
+  let completeBackups: [ScheduledBackup]
   /// Whether a backup is being written, or a crash has left a partial one.
   let hasUnfinishedBackup: Bool
   /// The files of ends; with an upload, only those of this server.
@@ -37,12 +35,10 @@ struct ArchiveSurvey: Sendable {
     }
     let backupNames: [String] = try ArchiveName.names(in: directory.path, files)
     let backups: [ScheduledBackup] = backupNames.compactMap(ScheduledBackup.init).sorted()
-    let complete: [ScheduledBackup] = backups.filter(\.isComplete)
     self.files = try Self.readEnds(among: names, in: directory, known: known, files)
     self.records = try directory.records?.read(files)
     self.number = (backups + (self.records?.uploadedBackups ?? [])).map(\.number).max() ?? 0
-    self.newestBackup = complete.last
-    self.hasSoleBackup = complete.count == 1
+    self.completeBackups = backups.filter(\.isComplete)
     self.hasUnfinishedBackup = backupNames.contains { $0.hasSuffix(".partial") }
   }
 
