@@ -76,8 +76,11 @@ extension CoordinationClient {
     let request: Coordination.Acquisition
     let claim: UInt64
     let token: UInt64
+    /// When the request for the lease was sent.
+    let sent: Instant
+
     /// When the work must have ended unless the lease is renewed.
-    let end: Instant
+    var end: Instant { CoordinationClient.end(of: self.request.lease, from: self.sent) }
 
     var renewal: Coordination.Command {
       .renew(name: self.request.name, claim: self.claim, lease: self.request.lease)
@@ -117,9 +120,7 @@ extension CoordinationClient {
         case .holds where lease < request.lease: lease = request.lease
         case .holds(let number, let token):
           claim = number
-          let hold = Hold(
-            request: request, claim: number, token: token,
-            end: Self.end(of: request.lease, from: sent))
+          let hold = Hold(request: request, claim: number, token: token, sent: sent)
           // If the lease ended before the response came, the request is repeated.
           if self.clock.now() < hold.end { return hold }
         case .waits(let number):
@@ -288,19 +289,23 @@ extension CoordinationClient {
   }
 
   /// Renews the lease until the task is cancelled; returns `false` if the lease is lost.
+  ///
+  /// A lease counts from when its request was sent, and so does the interval until the next
+  /// renewal. Counted from a slow response, that interval could outlast the lease.
   private func renew(_ hold: Hold, movingTo end: Guarded<Instant>) async -> Bool {
-    var pause = hold.request.lease / 3
+    let interval: Duration = hold.request.lease / 3
+    var due: Instant = hold.sent + interval
     while true {
-      await self.clock.sleep(for: pause)
+      await self.clock.sleep(until: due)
       guard !Task.isCancelled else { return true }
       let sent = self.clock.now()
       let left = end.withLock { $0 } - sent
       switch try? await self.write(hold.renewal, left) {
       case .holds:
         end.withLock { $0 = max($0, Self.end(of: hold.request.lease, from: sent)) }
-        pause = hold.request.lease / 3
+        due = sent + interval
       case .lost: return false
-      default: pause = min(pause, self.pause)
+      default: due = self.clock.now() + min(interval, self.pause)
       }
     }
   }

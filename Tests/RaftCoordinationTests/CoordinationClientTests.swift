@@ -27,6 +27,19 @@ struct CoordinationClientTests {
     }
   }
 
+  @Test("A lock is kept although its grant and each renewal take a third of the lease")
+  func slowResponses() async throws {
+    try await Server.with { server in
+      let lease: Duration = .seconds(6)
+      let client: CoordinationClient = server.client(respondingAfter: lease / 3)
+      try await client.withLock("a", lease: lease) { token in
+        await server.clock.sleep(for: lease)
+        #expect(!Task.isCancelled)
+        #expect(server.coordination.holders(of: "a").map(\.token) == [token])
+      }
+    }
+  }
+
   private struct Failure: Error {}
 
   @Test("Work is cancelled before a holder that is cut off loses its lease")
