@@ -84,7 +84,8 @@ final class ArchiveSpace: Sendable {
       }
       return state.writtenCount
     }
-    // Assume that the state has grown by half of the bytes that were archived since.
+    // Two further backups must fit before the log can be deleted. Assume that each is larger than
+    // the newest by a quarter of the bytes that were archived since.
     var reserve: Int = try await self.size(of: newest, in: directory) + writtenCount / 2 + 64 << 10
     guard !isStalled else { return reserve }
     for older in backups.dropLast().reversed() where reserve > 0 {
