@@ -136,6 +136,33 @@ struct ClusterScriptTests {
     }
   }
 
+  @Test("The recovery waits for a side effect that crashes have delayed by a minute", .exitsProcess)
+  func interruptedSideEffect() async {
+    await #expect(processExitsWith: .success) {
+      ScriptedRun.play(.cluster, needsApplication: true) { script in
+        await script.runCluster { run in
+          _ = try await script.formed()
+          let deadline: Int64 = script.world.now + 120_000 * milliseconds
+          var interrupted: (effect: Stamp, failures: UInt32)?
+          while run.longRetryDelay ?? .zero <= script.world.profile.liveness {
+            try script.require(script.world.now < deadline, "an effect is interrupted three times")
+            await script.world.sleep(for: milliseconds)
+            // The crashes aim at the oldest effect, so that its interruptions add up.
+            guard let leader = script.cluster.leader,
+              let application = leader.process?.server?.replica.forwarding.application,
+              let (stamp, effect) = application.read(\.effects.first), effect.isBegun
+            else { continue }
+            // A new leader shows the interrupted attempt as begun until it has counted the failure.
+            if let interrupted, interrupted == (stamp, effect.failures) { continue }
+            interrupted = (stamp, effect.failures)
+            script.cluster.crash(leader)
+            script.cluster.start(leader)
+          }
+        }
+      }
+    }
+  }
+
   @Test("A group on hosts is not taken for silent while a request is on its way", .exitsProcess)
   func delayedRequest() async {
     await #expect(processExitsWith: .success) {

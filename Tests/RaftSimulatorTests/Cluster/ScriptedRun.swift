@@ -15,15 +15,21 @@ struct ScriptedRun {
   /// Plays a script under the simulator's checkers, and fails the test if one of them objects.
   ///
   /// The seeds only vary the timing, and a script must reach its case with each of them.
+  ///
+  /// - Parameter needsApplication: Whether to use only seeds in which commands set timers, publish
+  ///   events and ask for side effects.
   static func play(
     _ kind: Scenario.Kind, configuration: Configuration = Configuration(),
-    sourceLocation: SourceLocation = #_sourceLocation,
+    needsApplication: Bool = false, sourceLocation: SourceLocation = #_sourceLocation,
     _ script: @escaping @Sendable (ScriptedRun) async throws -> Void
   ) {
     SimulatedExecutor.install()
     var profile = NodeProfile()
     (profile.nodeCount, profile.clientCount, profile.configuration) = (3, 1, configuration)
-    for seed in 1...TestDepth.count(5, sample: 1) as ClosedRange<UInt64> {
+    let seeds: [UInt64] = (1...100).filter {
+      !needsApplication || Scenario(seed: $0, kind: kind).hasApplication
+    }
+    for seed in seeds.prefix(TestDepth.count(5, sample: 1)) {
       var scenario = Scenario(seed: seed, kind: kind, steps: 1)
       scenario.profile = .calm
       let executor = SimulatedExecutor(seed: seed)

@@ -269,9 +269,7 @@ final class ClusterRun: @unchecked Sendable {
     else { return false }
     self.clients.shallEnd = true
     guard await self.wait(for: "the end of all writes", { self.clients.running == 0 }),
-      await self.wait(
-        for: self.outstanding ?? "agreement of all members",
-        { self.simulation.isConverged && self.outstanding == nil || self.hasStopped })
+      await self.settle()
     else { return false }
     if isLost, !self.clients.served.isEmpty {
       self.world.fail(.invariant, "writes succeed although a majority lost its disks")
@@ -279,6 +277,48 @@ final class ClusterRun: @unchecked Sendable {
     if self.hasStopped { self.world.coverage.majoritiesLost += 1 }
     await self.checkFinalState()
     return self.world.violation == nil
+  }
+
+  /// Waits until all members agree, and no timer, side effect or event is outstanding.
+  ///
+  /// The faults may have left a side effect with a retry delay that outlasts the deadline. The
+  /// deadline then starts again at the end of that delay. It may do so twice, because the leader can
+  /// count another interrupted attempt during the first delay.
+  private func settle() async -> Bool {
+    var goal: String { self.outstanding ?? "agreement of all members" }
+    var isSettled: Bool {
+      self.simulation.isConverged && self.outstanding == nil || self.hasStopped
+    }
+    for _ in 1...2 {
+      guard await self.wait(for: goal, { isSettled || self.longRetryDelay != nil }) else {
+        return false
+      }
+      guard !isSettled, let delay = self.longRetryDelay else { break }
+      await self.world.sleep(for: delay.nanoseconds)
+    }
+    return await self.wait(for: goal, { isSettled })
+  }
+
+  /// The longest time for which a side effect at the leader still waits for its retry; `nil` unless
+  /// it exceeds half of the deadline.
+  ///
+  /// No effect counts with more than the longest delay that its number of failures allows, so a
+  /// retry that is planned too late still misses the deadline.
+  var longRetryDelay: Duration? {
+    guard let forwarding = self.cluster.leader?.process?.server?.replica.forwarding,
+      let application = forwarding.application
+    else { return nil }
+    let effects: [EffectList.Effect] =
+      EffectList(of: [application], limit: application.counts.effects).effects
+    let delays: [Duration] = effects.compactMap { effect in
+      guard let due = effect.nextAttempt, due > forwarding.now else { return nil }
+      // After interrupted attempts, the delay grows eightfold from a second to an hour. Jitter adds
+      // up to a quarter.
+      let secondsMax: Int = min(1 << (3 * min(effect.failureCount - 1, 4)), 3600)
+      return min(
+        .nanoseconds(due.nanoseconds - forwarding.now.nanoseconds), .seconds(secondsMax) * 1.25)
+    }
+    return delays.filter { $0 > self.world.profile.liveness / 2 }.max()
   }
 
   /// A timer, side effect or event that must still come, or the end of one that a server has kept.
