@@ -5,7 +5,7 @@ import Testing
 @Suite("The transports keep every rule", .realTime, .serialized, .timeLimit(.minutes(10)))
 struct ConformanceTests {
   /// Only a fault takes so long, or a machine that is busy with other tests.
-  private static let limit = Duration.generous
+  static let limit = Duration.generous
 
   @Test("The transport within a process keeps the rule", arguments: TransportSuite.cases)
   func inProcess(_ rule: TransportCase) async throws {
@@ -20,11 +20,6 @@ struct ConformanceTests {
   @Test("The transport over TCP keeps the rule", arguments: TransportSuite.cases, [true, false])
   func tcp(_ rule: TransportCase, usesFrames: Bool) async throws {
     try await rule.run(against: TCPTransports(usesFrames: usesFrames), waitingAtMost: Self.limit)
-  }
-
-  @Test("The transport of Codable messages keeps the rule", arguments: TransportSuite.cases)
-  func messages(_ rule: TransportCase) async throws {
-    try await rule.run(against: MessageTransports(), waitingAtMost: Self.limit)
   }
 
   /// The cases that need no server to start again: a relay has one server behind it.

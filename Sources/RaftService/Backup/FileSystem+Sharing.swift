@@ -11,10 +11,10 @@ extension FileSystem {
     try self.createDirectoryDurably(path)
     var parent = stat()
     // The sticky bit marks a directory such as /tmp, whose users do not trust each other.
-    guard stat(FilePath.parent(of: path), &parent) == 0, parent.st_mode & S_IWGRP != 0,
-      parent.st_mode & S_ISVTX == 0
+    guard stat(FilePath.parent(of: path), &parent) == 0, parent.st_mode & mode_t(S_IWGRP) != 0,
+      parent.st_mode & mode_t(S_ISVTX) == 0
     else { return }
     // Some network file systems have fixed modes, and reject this.
-    _ = chmod(path, S_IRWXU | S_IRWXG | parent.st_mode & S_ISGID)
+    _ = chmod(path, mode_t(S_IRWXU | S_IRWXG) | parent.st_mode & mode_t(S_ISGID))
   }
 }
