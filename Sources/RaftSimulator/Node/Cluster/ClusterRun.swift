@@ -303,7 +303,8 @@ final class ClusterRun: @unchecked Sendable {
   /// it exceeds half of the deadline.
   ///
   /// No effect counts with more than the longest delay that its number of failures allows, so a
-  /// retry that is planned too late still misses the deadline.
+  /// retry that is planned far too late still misses the deadline. The bound is loose, since it
+  /// treats each failure as an interruption. A unit test checks the delays after other failures.
   var longRetryDelay: Duration? {
     guard let forwarding = self.cluster.leader?.process?.server?.replica.forwarding,
       let application = forwarding.application
