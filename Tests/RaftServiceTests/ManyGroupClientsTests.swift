@@ -80,8 +80,10 @@ struct ManyGroupClientsTests {
     }
   }
 
-  /// How many connections are open to a port; other tests of this process have other ports.
-  private static func connectionCount(to address: String) throws -> Int {
+  /// The local ends of the open connections to a port; other tests of this process have other ports.
+  ///
+  /// The kernel's table can list a connection twice if other sockets change while it is read.
+  private static func connections(to address: String) throws -> Set<Substring> {
     let port: UInt16 = try #require(address.split(separator: ":").last.flatMap { UInt16($0) })
     let file = try SystemFileSystem().open("/proc/net/tcp", .readOnly)
     defer { file.close() }
@@ -89,11 +91,47 @@ struct ManyGroupClientsTests {
     while case let bytes = try file.read(upTo: 1 << 16, at: table.count), !bytes.isEmpty {
       table += bytes
     }
-    return String(decoding: table, as: UTF8.self).split(separator: "\n").count { line in
+    var ends: Set<Substring> = []
+    for line in String(decoding: table, as: UTF8.self).split(separator: "\n") {
       let fields: [Substring] = line.split(separator: " ")
       let isEstablished: Bool = fields.count > 3 && fields[3] == "01"
-      return isEstablished && UInt16(fields[2].suffix(4), radix: 16) == port
+      if isEstablished, UInt16(fields[2].suffix(4), radix: 16) == port { ends.insert(fields[1]) }
     }
+    return ends
+  }
+
+  /// How many connections are open to a port.
+  private static func connectionCount(to address: String) throws -> Int {
+    try Self.connections(to: address).count
+  }
+
+  /// Lets a new client write to each group and read it, and counts its connections at the end.
+  ///
+  /// A group's total becomes its position in `groups`; only the first round changes it.
+  ///
+  /// - Returns: The count, and whether a call was so slow that an attempt may have timed out.
+  private static func round(over groups: [String], at address: String, isFirst: Bool) async throws
+    -> (connectionCount: Int, hasStalled: Bool)
+  {
+    let others: Set<Substring> = try Self.connections(to: address)
+    let hosts = try RaftClient<Ledger>([address])
+    let clients: [RaftClient<Ledger>] = groups.map(hosts.group)
+    let longest: Guarded<Duration> = Guarded(.zero)
+    await Array(clients.indices).forEach(atOnce: 32) { number in
+      let start: ContinuousClock.Instant = .now
+      await #expect(throws: Never.self) {
+        let write = Ledger.Add(amount: isFirst ? number : 0)
+        try await clients[number].write(write, within: Self.limit)
+        #expect(try await clients[number].read(Ledger.Total(), within: Self.limit) == number)
+      }
+      longest.withLock { $0 = max($0, .now - start) }
+    }
+    // The tests that run beside this one have transports too.
+    #expect((2..<250).contains(try Self.transportThreadCount()))
+    let count: Int = try Self.connections(to: address).subtracting(others).count
+    await hosts.close()
+    // A server gives up after three quarters of an attempt's time.
+    return (count, longest.withLock { $0 } >= ClientRouter.firstLimit * 0.75)
   }
 
   @Test(
@@ -104,16 +142,15 @@ struct ManyGroupClientsTests {
     try await Self.withHost(groups: names) { hosts, address in
       let clients: [RaftClient<Ledger>] = names.map(hosts.group)
       let positions: Guarded<[Int: EventPosition]> = Guarded([:])
-      await Array(clients.indices).forEach(atOnce: 32) { number in
-        await #expect(throws: Never.self) {
-          try await clients[number].write(Ledger.Add(amount: number), within: Self.limit)
-          #expect(try await clients[number].read(Ledger.Total(), within: Self.limit) == number)
-        }
+      // A call that times out takes its group to another connection, and a query is repeated on one
+      // of its own. So a round with too many connections is repeated, but only if the host stalled.
+      var round: (connectionCount: Int, hasStalled: Bool) =
+        try await Self.round(over: names, at: address, isFirst: true)
+      for _ in 1...2 where round.connectionCount > 8 && round.hasStalled {
+        round = try await Self.round(over: names, at: address, isFirst: false)
       }
-      // The tests that run beside this one have transports too.
-      #expect((2..<250).contains(try Self.transportThreadCount()))
-      // On a slow machine, a call that has timed out has taken its group to another connection.
-      #expect((1...8).contains(try Self.connectionCount(to: address)))
+      let count: Int = round.connectionCount
+      #expect(count >= 1 && count <= 8, "\(round)")
       await Array(clients.indices).forEach(atOnce: 4) { number in
         let position: EventPosition? = try? await clients[number].eventPosition(within: Self.limit)
         positions.withLock { $0[number] = position }
