@@ -58,8 +58,15 @@ enum SpaceWays {
         disk.capacity = 1 << 40
         disk.capacity = try 1 << 40 - disk.availableBytes(at: "/") + 48 * Self.reserve
       }
-      for _ in 0..<24 where try await drill.problem(at: cluster[3]) == nil {
-        for number in 1...3 { try cluster.disk(number).capacity? -= 2 * Self.reserve }
+      // Each disk shrinks until its own server has the problem. All begin with the same free space,
+      // but a follower that has lagged has fewer log and parity files, so a purge frees less there.
+      for _ in 0..<24 {
+        var unaffected: [Int] = []
+        for number in 1...3 where try await drill.problem(at: cluster[number]) == nil {
+          unaffected.append(number)
+        }
+        if unaffected.isEmpty { break }
+        for number in unaffected { try cluster.disk(number).capacity? -= 2 * Self.reserve }
         try await cluster.advance(by: .seconds(3))
       }
       for number in 1...3 { try await drill.expectProblem(at: cluster[number], in: cluster) }
