@@ -1,5 +1,4 @@
 package import RaftCommandLine
-import RaftConcurrency
 import RaftPlatform
 package import RaftSockets
 
@@ -36,24 +35,5 @@ package struct ServerLocation: Sendable {
       program, "serve", "--id", "\(id)", "--api-addr", "\(self.api)", "--raft-addr", "\(self.raft)",
       "--data", self.data, "--parent", "\(getpid())",
     ]
-  }
-}
-
-extension SocketAddress {
-  /// Below the ephemeral ports, which the system could give away while a server is down.
-  private static let serverPorts: Range<UInt16> = 10_000..<30_000
-  private static let chosenPorts = Guarded<Set<UInt16>>([])
-
-  /// A loopback address on which nothing listens, and which no recent call has returned.
-  package static func freePort() throws(Failure) -> SocketAddress {
-    for _ in 0..<200 {
-      let port = UInt16.random(in: self.serverPorts)
-      let isNew = self.chosenPorts.withLock { chosen in
-        if chosen.count > self.serverPorts.count / 2 { chosen = [] }
-        return chosen.insert(port).inserted
-      }
-      if isNew, LocalSocket.canBind(port) { return .loopback(port: port) }
-    }
-    throw Failure(.failed, "no loopback port is free")
   }
 }

@@ -31,6 +31,17 @@ package enum LocalSocket {
     return self.withAddress(port) { bind(probe, $0, $1) } == 0
   }
 
+  /// A socket that keeps all others from binding to this port; `nil` if one is bound to it already.
+  ///
+  /// It accepts no connections.
+  static func occupying(_ port: UInt16) -> Int32? {
+    let descriptor = raft_open_socket(AF_INET)
+    guard descriptor >= 0 else { return nil }
+    if self.withAddress(port, { bind(descriptor, $0, $1) }) == 0 { return descriptor }
+    close(descriptor)
+    return nil
+  }
+
   /// The next connection that waits at a listener; `nil` if there is none.
   static func accepted(by listener: Int32) -> Int32? {
     let descriptor = raft_accept(listener)
