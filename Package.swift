@@ -381,7 +381,7 @@ let package = Package(
       with: ["RaftConcurrency", "RaftMemoryStore", "TestNetwork", "TestNodes"]),
     tests(
       of: "RaftTCPTransport",
-      with: ["RaftConcurrency", "RaftMemoryStore", "TestNetwork", "TestNodes"]),
+      with: ["RaftConcurrency", "RaftMemoryStore", "RaftServing", "TestNetwork", "TestNodes"]),
     tests(
       of: "RaftTransportTesting",
       with: [

@@ -2,6 +2,8 @@ import Raft
 import RaftConcurrency
 import RaftHTTP
 import RaftMemoryStore
+import RaftServing
+import RaftSockets
 import RaftStoreTesting
 import TestNetwork
 import TestPace
@@ -22,9 +24,6 @@ final class RaftServer: Sendable {
     let port: RaftPort?
     let run: Task<Void, Never>
   }
-
-  /// Below those that the system gives away, so that a server finds its port free again.
-  private static let ports: Range<UInt16> = 10_000..<30_000
 
   static let limit = Duration.generous
 
@@ -126,24 +125,12 @@ final class RaftServer: Sendable {
     try? await node.allowLogReversion(of: node.id)
   }
 
-  private func open(
-    _ transport: TCPTransport, _ node: RaftNode<Journal>
-  ) async throws(TCPTransportError) -> RaftPort {
-    if let address = self.address.withLock({ $0 }) {
-      return try await transport.open(address, for: node, group: self.group)
-    }
-    var failure: TCPTransportError?
-    for _ in 0..<20 {
-      do throws(TCPTransportError) {
-        let port = try await transport.open(
-          "127.0.0.1:\(UInt16.random(in: Self.ports))", for: node, group: self.group)
-        self.address.withLock { $0 = port.address }
-        return port
-      } catch {
-        failure = error
-      }
-    }
-    throw failure ?? TCPTransportError(TransportError.timedOut)
+  /// Opens the server's former port, or a free one at its first start.
+  private func open(_ transport: TCPTransport, _ node: RaftNode<Journal>) async throws -> RaftPort {
+    let address: String = try self.address.withLock { $0 } ?? "\(SocketAddress.freePort())"
+    let port: RaftPort = try await transport.open(address, for: node, group: self.group)
+    self.address.withLock { $0 = port.address }
+    return port
   }
 
   /// Stops the node, and closes all that a TCP transport had open.

@@ -7,12 +7,13 @@ package import RaftSockets
 /// A server's port looks free before the server starts, and during each restart. If another program
 /// chose it then, the server could not start. So the ports are divided into blocks, and a pool uses
 /// only blocks that it has claimed. A claim is a socket that is bound to the block's first port. The
-/// system grants that port to one socket at a time, and takes it back when the process ends.
+/// system grants that port to one socket at a time, and takes it back when the process ends. Programs
+/// that choose their ports without a pool ignore the claims.
 struct PortPool {
   private static let blockSize: UInt16 = 100
   /// The first port of each block.
   ///
-  /// They are below the ephemeral ports, which the system could give away while a server is down.
+  /// All blocks lie below the ephemeral ports, which the system may give away while a server is down.
   private static let blocks: [UInt16] = Array(
     stride(from: 10_000, to: 30_000, by: Int(Self.blockSize)))
 
@@ -56,7 +57,8 @@ extension SocketAddress {
 
   /// A loopback address on which nothing listens, and which no recent call has returned.
   ///
-  /// No call in another process returns it while this process runs.
+  /// No call in another process returns it while this process runs. This process gets it again after
+  /// about 5,000 calls, or sooner if other processes have claimed nearly all ports.
   package static func freePort() throws(Failure) -> SocketAddress {
     guard let port = self.pool.withLock({ $0.take() }) else {
       throw Failure(.failed, "no loopback port is free")

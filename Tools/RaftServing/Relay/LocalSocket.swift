@@ -31,7 +31,7 @@ package enum LocalSocket {
     return self.withAddress(port) { bind(probe, $0, $1) } == 0
   }
 
-  /// A socket that keeps all others from binding to this port; `nil` if one is bound to it already.
+  /// A socket that keeps all others from binding to this port; `nil` if it cannot be bound.
   ///
   /// It accepts no connections.
   static func occupying(_ port: UInt16) -> Int32? {
