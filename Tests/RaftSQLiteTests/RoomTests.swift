@@ -135,6 +135,8 @@ struct RoomTests {
       try await cluster[1].write(Insert(size: 1))
       try await cluster[1].transferLeadership(to: 1)
       try await cluster[1].write(first)
+      // A follower that is still storing that write would need its reserve for the rest.
+      try await cluster.advance(by: .zero)
       for disk in try [2, 3].map(cluster.disk) {
         disk.capacity = 1 << 40
         disk.capacity = try 1 << 40 - disk.availableBytes(at: "/")
@@ -145,6 +147,27 @@ struct RoomTests {
       try await cluster.advance(by: .seconds(5))
       #expect(try await Self.sizes(in: cluster) == sizes)
     }
+  }
+
+  /// Repeats a call until the disks have no room for it, and returns how often it succeeded.
+  ///
+  /// One rejection does not show that. A snapshot that does not fit takes the reserve until it fails,
+  /// and the leader learns only from the follower's next response that the room is back.
+  private static func countUntilFull(
+    _ cluster: Cluster, _ call: () async throws -> Void
+  ) async throws -> Int {
+    var count: Int = 0
+    var rejections: Int = 0
+    while count < 2000, rejections < 5 {
+      if (try? await call()) != nil {
+        count += 1
+        rejections = 0
+      } else {
+        rejections += 1
+        try await cluster.advance(by: .seconds(1))
+      }
+    }
+    return count
   }
 
   private static func sizes(in cluster: Cluster) async throws -> [Int] {
@@ -185,11 +208,8 @@ struct RoomTests {
     try await Self.whileFull(after: Add(load: .effect, name: 0, size: 600_000), expecting: []) {
       cluster in
       let server: RaftServer<Notes.Machine> = try cluster[1]
-      var count: Int = 0
-      while count < 2000,
-        (try? await server.withLock("lock", within: .seconds(1)) { _ in true }) != nil
-      {
-        count += 1
+      let count: Int = try await Self.countUntilFull(cluster) {
+        try await server.withLock("lock", within: .seconds(1)) { _ in }
       }
       #expect((10..<2000).contains(count))
       try await server.write(Empty())
@@ -199,9 +219,8 @@ struct RoomTests {
   @Test("Updates leave room for a deletion if no snapshot fits")
   func updates() async throws {
     try await Self.whileFull(after: Seed(), expecting: []) { cluster in
-      var count: Int = 0
-      while count < 2000, (try? await cluster[1].write(Rewrite(), within: .seconds(1))) != nil {
-        count += 1
+      let count: Int = try await Self.countUntilFull(cluster) {
+        try await cluster[1].write(Rewrite(), within: .seconds(1))
       }
       #expect((10..<2000).contains(count))
       try await cluster[1].write(Empty())
