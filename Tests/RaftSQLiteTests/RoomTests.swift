@@ -135,7 +135,7 @@ struct RoomTests {
       try await cluster[1].write(Insert(size: 1))
       try await cluster[1].transferLeadership(to: 1)
       try await cluster[1].write(first)
-      // A follower that is still storing that write would need its reserve for the rest.
+      // Otherwise a follower could have to store a part of that write in its reserve.
       try await cluster.advance(by: .zero)
       for disk in try [2, 3].map(cluster.disk) {
         disk.capacity = 1 << 40
@@ -149,10 +149,10 @@ struct RoomTests {
     }
   }
 
-  /// Repeats a call until the disks have no room for it, and returns how often it succeeded.
+  /// Repeats a call until the disks have no room for it, and returns its successes, at most 2,000.
   ///
-  /// One rejection does not show that. A snapshot that does not fit takes the reserve until it fails,
-  /// and the leader learns only from the follower's next response that the room is back.
+  /// A rejection can be brief. A snapshot that does not fit takes a part of the reserve until it
+  /// fails, and the leader learns only from the follower's next response that the room is back.
   private static func countUntilFull(
     _ cluster: Cluster, _ call: () async throws -> Void
   ) async throws -> Int {
@@ -209,7 +209,8 @@ struct RoomTests {
       cluster in
       let server: RaftServer<Notes.Machine> = try cluster[1]
       let count: Int = try await Self.countUntilFull(cluster) {
-        try await server.withLock("lock", within: .seconds(1)) { _ in }
+        // If a release is rejected, the lease must end before the last attempt.
+        try await server.withLock("lock", lease: .seconds(2), within: .seconds(1)) { _ in }
       }
       #expect((10..<2000).contains(count))
       try await server.write(Empty())
