@@ -37,11 +37,11 @@ final class Trial: Sendable {
     try await self.explainingFailure(of: self.cluster, "at its start") {
       try await self.cluster.start()
     }
-    let start = clock.now
+    var schedule = RoundSchedule(rounds: rounds, over: self.options.duration, from: clock.now)
     var earlyBackups: Set<String> = []
     for round in 1...rounds {
       try await self.explainingFailure(of: self.cluster, "in round \(round)") {
-        try await self.performRound(round, until: start + self.options.duration * round / rounds)
+        try await self.performRound(round, until: schedule.endOfRound(beginningAt: clock.now))
       }
       if round == rounds / 2 { earlyBackups = try self.cluster.backupNames() }
       if round.isMultiple(of: rounds / 10) {
