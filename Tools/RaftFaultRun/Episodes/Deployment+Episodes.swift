@@ -150,14 +150,31 @@ extension Deployment {
 
   /// The replica that leads a group, as soon as there is one.
   func leader(of group: String) async throws -> RaftServer<Server.Machine> {
-    var number: Int?
+    var leader: RaftServer<Server.Machine>?
     try await self.wait {
-      number = try self.machines.running.first {
-        try self.cluster[$0].metrics(of: group)?.state == .leader
-      }
-      return number == nil ? "not healthy: there is no leader of '\(group)'" : nil
+      leader = try await self.currentLeader(of: group)
+      return leader == nil ? "not healthy: there is no leader of '\(group)'" : nil
     }
-    return try await self.cluster[number ?? 0].replica(of: group)
+    guard let leader else { preconditionFailure("the wait has ended without a leader") }
+    return leader
+  }
+
+  /// The replica that leads a group and takes its calls, if there is one.
+  ///
+  /// The leader of a removed group may still be shutting down when a new group has its name. Its host
+  /// then reports the metrics of a leader, but redirects the name or gives it to the new replica.
+  private func currentLeader(of group: String) async throws -> RaftServer<Server.Machine>? {
+    for number in self.machines.running {
+      let server: Server = try self.cluster[number]
+      guard server.metrics(of: group)?.state == .leader else { continue }
+      do {
+        let replica: RaftServer<Server.Machine> = try await server.replica(of: group)
+        if replica.node.metrics.state == .leader { return replica }
+      } catch let error as ClusterError where error.kind == .misdirected {
+        continue
+      }
+    }
+    return nil
   }
 
   /// Writes the records in their order; a disk that was full may still reject them for a while.
