@@ -31,6 +31,6 @@ struct RoundScheduleTests {
   func slowPeriod() {
     let ends: [Duration] = self.ends { $0 <= 50 ? .seconds(10) : .milliseconds(100) }
     #expect(ends[49] == .seconds(500))
-    #expect(ends[99] - ends[49] == .seconds(100) - RoundSchedule.backlogMax)
+    #expect(ends[99] - ends[49] == .seconds(95))
   }
 }

@@ -72,10 +72,10 @@ extension RaftHost {
   /// When the method returns, after a second or so, the group commits no more writes and serves no
   /// linearizable reads.
   ///
-  /// Each running server deletes the group's files at once, and its entries from the shared log
-  /// within five minutes. Servers that are down do so when they return. The call waits for a
-  /// majority of the replicas, and during a move for all; drain and remove a server that is gone
-  /// for good.
+  /// Each running server deletes the group's files within a few seconds, and its entries from the
+  /// shared log within five minutes. Servers that are down do so when they return. The call waits
+  /// for a majority of the replicas, and during a move for all; drain and remove a server that is
+  /// gone for good.
   ///
   /// - Returns: `false` if there was no such group, or its removal had begun before.
   @discardableResult
