@@ -21,6 +21,14 @@ struct PlanTests {
     #expect(options.rounds * ClusterKind.sqliteHosts.mix.orders >= 200_000)
   }
 
+  @Test("The hour compares 200 rounds with a young cluster, and the shortest run 40")
+  func comparedRounds() throws {
+    #expect(try Self.options().comparedRounds == 200)
+    #expect(try Self.options("--minutes", "30").comparedRounds == 100)
+    #expect(try Self.options("--minutes", "2").comparedRounds == 40)
+    #expect(try Self.options("--minutes", "600").comparedRounds == 200)
+  }
+
   @Test("A run that is too short to warm up is rejected, and so is an unknown cluster")
   func invalidOptions() throws {
     #expect(try Self.options("--minutes", "2").rounds >= RunOptions.roundsMin)

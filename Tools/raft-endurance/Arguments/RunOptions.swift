@@ -20,6 +20,12 @@ struct RunOptions: Equatable, Sendable {
   /// The first of the consecutive ports that the servers use; `nil` for any free ones.
   let firstPort: UInt16?
 
+  /// The rounds at the end in which an old cluster and a young one are both measured.
+  ///
+  /// The CPU time of a round varies by a tenth, so the median of 40 pairs is uncertain by a third of the
+  /// allowed difference. A longer run can afford more pairs.
+  var comparedRounds: Int { min(max(self.rounds / 10, 40), 200) }
+
   init(_ arguments: Arguments) throws(UsageError) {
     let minutes = try arguments.number("minutes", in: 2...10_000) ?? 60
     self.duration = .seconds(60 * minutes)

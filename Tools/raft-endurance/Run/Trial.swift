@@ -6,8 +6,6 @@ import RaftServing
 final class Trial: Sendable {
   /// The rounds that fill the twin's caches before it is measured.
   private static let twinWarmUp = 10
-  /// The rounds in which both clusters are measured.
-  private static let comparedRounds = 40
 
   let cluster: ProcessCluster
   let twin: ProcessCluster
@@ -77,7 +75,7 @@ final class Trial: Sendable {
   /// Starts the twin, and lets both clusters perform the same rounds at the same time.
   func compare() async throws {
     try await self.explainingFailure(of: self.twin, "at its start") { try await self.twin.start() }
-    for round in 1...(Self.twinWarmUp + Self.comparedRounds) {
+    for round in 1...(Self.twinWarmUp + self.options.comparedRounds) {
       let before: [(old: Duration, young: Duration)] = Elder.allCases.map(self.processorTimes)
       try await withThrowingDiscardingTaskGroup { group in
         for cluster in [self.cluster, self.twin].shuffled() {
@@ -108,7 +106,7 @@ final class Trial: Sendable {
     try await self.explainingFailure(of: self.cluster, "at the restart of all processes") {
       try await self.cluster.restart()
       try await self.cluster.checkReplicas(
-        after: self.options.rounds + Self.twinWarmUp + Self.comparedRounds)
+        after: self.options.rounds + Self.twinWarmUp + self.options.comparedRounds)
       try await self.cluster.checkRecurringTimer()
     }
   }
