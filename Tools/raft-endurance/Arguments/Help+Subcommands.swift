@@ -30,7 +30,7 @@ extension Help {
       The leader and one follower of each cluster grow old, and are measured after each round. The
       third process is killed, stopped and elected in turn. All threads have stacks of 256 KiB.
 
-      At the end, a new cluster works beside each old one for another minute or two. An old process
+      At the end, a new cluster works beside each old one for a few more minutes. An old process
       may need at most 1.1 times the CPU of a new one for the same calls. Then the old processes are
       restarted, and must have all their data.
       """,

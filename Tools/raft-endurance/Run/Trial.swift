@@ -4,7 +4,7 @@ import RaftServing
 
 /// The ageing of one cluster: its rounds, its comparison with a young twin, and a restart of all processes.
 final class Trial: Sendable {
-  /// The rounds that fill the twin's caches before it is measured.
+  /// The twin's first rounds, which include the costs of its start and are not measured.
   private static let twinWarmUp = 10
 
   let cluster: ProcessCluster
