@@ -71,7 +71,13 @@ struct SlowTimerTests {
     }
     try await Self.withServer(slowly) { server in
       try await server.write(Plan(count: 100, interval: .milliseconds(10)), within: .generous)
-      try await LoopbackSite.until { calls.withLock { $0.count { $0 > 0 } } >= 20 }
+      // On a crowded machine a round can take a second, so each step has its own time limit.
+      for count in 1...100 {
+        try await LoopbackSite.until { failed.withLock { $0.count } >= count }
+      }
+      for count in 1...20 {
+        try await LoopbackSite.until { calls.withLock { $0.count { $0 > 0 } } >= count }
+      }
       #expect(calls.withLock { $0.prefix(20).contains(0) })
     }
   }
