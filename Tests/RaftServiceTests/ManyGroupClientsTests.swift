@@ -144,9 +144,11 @@ struct ManyGroupClientsTests {
       let positions: Guarded<[Int: EventPosition]> = Guarded([:])
       // A call that times out takes its group to another connection, and a query is repeated on one
       // of its own. So a round with too many connections is repeated, but only if the host stalled.
+      // The suite's time limit ends the repetitions.
       var round: (connectionCount: Int, hasStalled: Bool) =
         try await Self.round(over: names, at: address, isFirst: true)
-      for _ in 1...2 where round.connectionCount > 8 && round.hasStalled {
+      while round.connectionCount > 8, round.hasStalled {
+        try Task.checkCancellation()
         round = try await Self.round(over: names, at: address, isFirst: false)
       }
       let count: Int = round.connectionCount
