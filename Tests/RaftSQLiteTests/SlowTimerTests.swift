@@ -1,10 +1,12 @@
 #if SQLite
 import RaftConcurrency
 import RaftService
+import Synchronization
 import TestPace
 import TestServers
 import Testing
 
+@testable import RaftCluster
 @testable import RaftSQLite
 
 @Suite("Slow timers on SQLite", .realTime, .timeLimit(.minutes(5)))
@@ -71,12 +73,17 @@ struct SlowTimerTests {
     }
     try await Self.withServer(slowly) { server in
       try await server.write(Plan(count: 100, interval: .milliseconds(10)), within: .generous)
-      // On a crowded machine a round can take a second, so each step has its own time limit.
       for count in 1...100 {
         try await LoopbackSite.until { failed.withLock { $0.count } >= count }
       }
+      // On a slow machine, a first retry of a few timers spans the first attempts of the others, and
+      // a pause of minutes follows. So end each pause, as the removal of a timer does.
+      let application: ApplicationService = try #require(server.forwarding.application)
       for count in 1...20 {
-        try await LoopbackSite.until { calls.withLock { $0.count { $0 > 0 } } >= count }
+        try await LoopbackSite.until {
+          application.hasRemovedTimer.store(true, ordering: .relaxed)
+          return calls.withLock { $0.count { $0 > 0 } } >= count
+        }
       }
       #expect(calls.withLock { $0.prefix(20).contains(0) })
     }
