@@ -76,13 +76,13 @@ struct SlowTimerTests {
       for count in 1...100 {
         try await LoopbackSite.until { failed.withLock { $0.count } >= count }
       }
-      // On a slow machine, a first retry of a few timers spans the first attempts of the others, and
-      // a pause of minutes follows. So end each pause, as the removal of a timer does.
+      // On a slow machine, a first retry of a few timers spans the first attempts of the others,
+      // and a pause of minutes follows. So end each pause, as the removal of a timer does.
       let application: ApplicationService = try #require(server.forwarding.application)
       for count in 1...20 {
         try await LoopbackSite.until {
           application.hasRemovedTimer.store(true, ordering: .relaxed)
-          return calls.withLock { $0.count { $0 > 0 } } >= count
+          return calls.withLock { Set($0).subtracting([0]).count } >= count
         }
       }
       #expect(calls.withLock { $0.prefix(20).contains(0) })
