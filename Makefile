@@ -18,7 +18,7 @@ VERSION ?=
 JOBS ?= $(shell getconf _NPROCESSORS_ONLN)
 SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Examples Fuzzing .ci/programs
 # The releases before the newest one, which .ci/build-released names.
-OLDER_RELEASES := ebed33e3 dbaefe8 9d37ca0 7dc0d24 971217d
+OLDER_RELEASES := 791091de ebed33e3 dbaefe8 9d37ca0 7dc0d24 971217d
 # Options of `make build`; .ci/run sets them.
 BUILD_FLAGS ?=
 MUTANTS = $(SWIFT) run --package-path Mutants --scratch-path .build/mutants-tool mutants
