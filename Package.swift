@@ -333,6 +333,11 @@ let package = Package(
         "RaftMemoryStore", "RaftService", "RaftTesting", .sqlite("RaftSQLite"),
       ],
       in: "Tests"),
+    // .ci/freeze-release links it to a release; RaftReleaseTests use its applications.
+    program(
+      "raft-freeze",
+      on: ["Raft", "RaftCoordination", "RaftService", "RaftSessions", .sqlite("RaftSQLite")],
+      in: "Tests"),
     tests(of: "RaftPlatform", with: ["RaftConcurrency"]),
     tests(of: "RaftEngine"),
     tests(of: "RaftCollections", with: ["RaftEngine"]),
@@ -416,6 +421,13 @@ let package = Package(
         "RaftMemoryStore", "RaftSockets", "RaftTesting", "TestServers", .sqlite("RaftSQLite"),
         .tls("RaftTLS"), .tls("COpenSSL"),
       ]),
+    tests(
+      of: "raft-freeze", named: "RaftReleaseTests",
+      with: [
+        "Raft", "RaftCommandLine", "RaftConcurrency", "RaftCoordination", "RaftFiles",
+        "RaftMemoryStore", "RaftService", "RaftSessions", "RaftTesting", "TestServers",
+      ],
+      besides: ["Fixtures"]),
     tests(of: "RaftCommandLine", with: ["RaftConcurrency"]),
     tests(
       of: "RaftServing",
