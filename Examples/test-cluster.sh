@@ -156,6 +156,9 @@ expect "{\"Ok\":{\"log_id\":$log_id,\"data\":{\"value\":null},\"membership\":{\"
 rpc 1 /add-learner "$(learner 3)"
 expect "{\"Ok\":{\"log_id\":$log_id,\"data\":{\"value\":null},\"membership\":{\"configs\":\[\[1\]\],\"nodes\":{\"1\":*,\"2\":*,\"3\":$(node 3)*}}}"
 
+echo 'A learner can read'
+await '{"Ok":{"value":null}}' 3 /read '"foo"'
+
 echo 'Make all three voters'
 rpc 1 /change-membership '[1, 2, 3]'
 expect "{\"Ok\":{\"log_id\":$log_id,\"data\":{\"value\":null},\"membership\":{\"configs\":\[\[1,2,3\]\],\"nodes\":*}}}"
@@ -183,10 +186,13 @@ expect "{\"Err\":{\"ForwardToLeader\":{\"leader_id\":1,\"leader_node\":$(node 1)
 
 echo 'Read on all three'
 for id in 1 2 3; do
-  await "{\"Ok\":{\"value\":{\"value\":\"bar\",\"version\":$version}}}" "$id" /read '"foo"'
+  for route in /read /local_read; do
+    rpc "$id" "$route" '"foo"'
+    expect "{\"Ok\":{\"value\":{\"value\":\"bar\",\"version\":$version}}}"
+  done
 done
 
-echo 'Read what is true now: on the leader, and on followers that ask it'
+echo 'Read by the other routes: on the leader, and on followers that ask it'
 rpc 1 /linearizable_read '"foo"'
 expect "{\"Ok\":{\"value\":{\"value\":\"bar\",\"version\":$version}}}"
 rpc 3 /linearizable_read '"foo"'

@@ -1,14 +1,16 @@
 // Mistakes of a new user, and what the compiler must say about them; check-examples verifies that.
 import RaftSQLite
 
-enum Shop: SQLiteApplication {}
+enum Shop: SQLiteApplication { static let migrations: SQLiteMigrations = [] }
 
 func mistakes(
   server: RaftServer<Shop.Machine>, client: RaftClient<Shop.Machine>, time: Timestamp,
   end: Timestamp?
 ) async throws {
+  // expected-error@+1 {{compile-time constant}}
   let _: SQL = "SELECT \(time)"  // expected-warning {{(date: time) for a text}}
-  let _: SQL = "SELECT \(end)"  // expected-warning {{(time?.nanoseconds) for the integer}}
+  // expected-error@+1 {{compile-time constant}}
+  let _: SQL = "SELECT \(end)"  // expected-warning {{(time?.nanoseconds) for an integer}}
   let _: SQL = "SELECT \(date: time), \(date: end), \(time.nanoseconds)"
   try await server.migrate(["CREATE TABLE t (a)"])  // expected-error {{static let migrations}}
   try await server.execute("DELETE FROM t")  // expected-error {{list a SQLiteOperation}}
@@ -70,7 +72,11 @@ func effects(host: RaftHost<Tags>, send: @Sendable (String, Mail) async throws -
 }
 
 // With text as the effect, a handler with three parameters fits two guesses.
-enum Texts: SQLiteApplication { typealias Effect = String }
+enum Texts: SQLiteApplication {
+  typealias Effect = String
+
+  static let migrations: SQLiteMigrations = []
+}
 
 func effects(host: RaftHost<Texts.Machine>) async throws {
   // expected-error@+1 {{host.runOnEachReplica}}
@@ -100,19 +106,23 @@ func settings(environment: ServerEnvironment, options: inout ServerOptions) {
   let _: (inout RaftHostOptions) -> Void = environment.configure
 }
 
-// An application's own declarations with the library's names keep their meaning, without a warning.
-enum Former: SQLiteApplication { static let migrations = ["CREATE TABLE t (a)"] }
-let steps = Former.migrations + ["DROP TABLE t"]
-// Servers report them at the start, so the compiler must see their types, whatever their access or isolation.
-enum Private: SQLiteApplication { private static let migrations = ["CREATE TABLE t (a)"] }
-/// An application that is more visible than its migrations.
-public enum Public: SQLiteApplication { static let migrations: [SQL] = ["CREATE TABLE t (a)"] }
-enum Isolated: SQLiteApplication { @MainActor static var migrations = ["CREATE TABLE t (a)"] }
-let types: ([String].Type, [SQL].Type, SQLiteMigrations.Type) = (
-  Private.DeclaredMigrations.self, Public.DeclaredMigrations.self, Shop.DeclaredMigrations.self
-)
+// Steps of another type would never run.
+// expected-error@+1 {{does not conform to protocol 'SQLiteApplication'}} expected-note@+1 {{add stubs}}
+enum Untyped: SQLiteApplication {
+  static let migrations = ["CREATE TABLE t (a)"]  // expected-note {{non-matching type '[String]'}}
+}
 
 func serverWithoutPeers() async throws {
   // expected-warning @+1 {{use RaftServer(_:id:at:in:peers:configure:)}}
   _ = try await RaftServer(id: 1, machine: Tags(), at: "127.0.0.1:7001", in: "data")
+}
+
+// A job that returned would start again on the next server.
+func jobsThatReturn(server: RaftServer<Tags>, pay: @escaping @Sendable () async throws -> Void)
+  async throws
+{
+  // expected-error@+1 {{'Never'}}
+  try await server.runOnOneServer("bonus") { _ in try await pay() }
+  // expected-error@+1 {{'Never'}}
+  try await server.coordination.lead("bonus") { _ in try await pay() }
 }

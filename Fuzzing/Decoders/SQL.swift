@@ -12,7 +12,7 @@ private indirect enum Column: Codable, Hashable {
 }
 
 extension Decoder {
-  /// The texts in columns that become dates, decimals, bytes and nested values.
+  /// The texts in columns that become dates, decimals and nested values.
   static var sql: [Decoder] {
     let scalars = Column.scalars(-1, .max, 2.5e300, 0.1, true, "é\n")
     let choices = [
@@ -24,7 +24,6 @@ extension Decoder {
         "decimal", ["-19.99", "1e30"].compactMap(DecimalText.init),
         write: { "\($0.isNegative ? "-" : "")0\($0.digits)e\($0.exponent)" },
         read: { DecimalText($0).flatMap { Int16(exactly: $0.exponent) == nil ? nil : $0 } }),
-      Self.column("base64", [[], [1], [1, 2, 255]], write: Base64.text, read: Base64.bytes),
       Self.column(
         "json", [scalars, .list([nil, .map(["a": scalars])])],
         write: { try? SQLValue(encoding: $0).text },

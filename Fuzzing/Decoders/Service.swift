@@ -168,6 +168,13 @@ extension Decoder {
       WriteEnvelope(.command(key: .init(text: "order-2", fingerprint: 3, lifetime: 4, keysMax: 5))),
       WriteEnvelope(.coordination(.release(name: "job", claim: 6))),
       WriteEnvelope(.timer(Stamp(time: .epoch, number: 7))),
+      WriteEnvelope(.undoNotice), WriteEnvelope(.comparison(.request)),
+      WriteEnvelope(
+        .comparison(
+          .digest(
+            LoggedDigest(
+              index: 3, value: 4, build: 5,
+              coverage: StateCoverage(keys: [6, 7], unorderedArrays: 8))))),
       WriteEnvelope(.report(EffectReport(Stamp(time: .epoch, number: 8), failure: "no"))),
       WriteEnvelope(.application(.part(ConfirmationPart(offset: 2, isLast: true, bytes: [1])))),
       WriteEnvelope(
@@ -354,8 +361,6 @@ extension Decoder {
           }
           return call
         }, isSame: { $0.text == $1.text }),
-      body([StateAudit(cluster: nil, suspects: [2])]),
-      body([StateAudit.Report(node: 2, digests: [256: 7], isDiverged: true)]),
       body([Self.problems]),
       body([Self.listing]),
       Decoder(

@@ -32,6 +32,9 @@ static inline _Bool raft_sqlite_includes(const unsigned *words, const unsigned *
   return any == 0;
 }
 
+// SQLITE_DBCONFIG_FP_DIGITS, which older headers lack and older libraries ignore.
+static const int raft_sqlite_real_digits = 1023;
+
 static const int raft_sqlite_bad_checksum = SQLITE_IOERR_DATA;
 static const int raft_sqlite_short_read = SQLITE_IOERR_SHORT_READ;
 static const int raft_sqlite_failed_write = SQLITE_IOERR_WRITE;

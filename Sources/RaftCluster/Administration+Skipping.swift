@@ -43,12 +43,15 @@ extension Administration {
   /// entry even if it restarts with a fixed build. The skip is decided only once every replica has
   /// seen the proposal, has paused, and has never applied the entry.
   ///
+  /// If this replica instead contradicts the digest for that index, its state is accepted.
+  ///
   /// - Returns: The timer that the entry would have fired; `nil` if there is none, or if the entry
   ///   was already skipped.
   @discardableResult
   package func skip(_ index: LogIndex, within limit: Duration) async throws(ClusterError)
     -> SkippedTimer?
   {
+    guard await !self.node.acceptState(differingAfter: index) else { return nil }
     let deadline = self.node.clock.deadline(in: limit)
     // `nil` if no skip is committed for the entry, `false` if it is proposed, `true` if it is
     // decided.

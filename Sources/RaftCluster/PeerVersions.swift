@@ -24,6 +24,8 @@ package final class PeerVersions: Sendable {
     case effectOptions = 7
     /// Cancellations that keep the completion, values of handlers, and effects that are kept when given up.
     case effectOutcomes = 8
+    /// The undo of operations in memory that throw.
+    case wholeOperations = 9
 
     /// Each ``LeaseExtension``.
     static let leaseExtensions = Feature.confirmations

@@ -66,7 +66,6 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     table.handle(Calls.versions) { try replica($0.group).forwarding.versions.response }
     table.handle(Calls.extend) { try await replica($1.group).forwarding.respond(to: $0) }
     table.handle(Calls.repair) { try await replica($0.group).node.respond(toRepair: $0.body) }
-    table.handle(Calls.digests) { try await replica($0.group).node.respond(toAudit: $0.body) }
     table.handle(Calls.skip) { try replica($1.group).administration.respond(to: $0) }
     table.handle(Calls.space) { id, request in
       let node = try replica(request.group).node
@@ -149,13 +148,17 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     await wait { $0.lockHolders.withLock { $0 > 0 } }
     for replica in replicas { replica.forwarding.beginShutdown() }
     await wait { !$0.forwarding.isIdle }
-    // Otherwise the next build could add actions to the last commands when it replays them.
+    // A replica that has yet to apply the last commands may do so with the next build. Their record
+    // and their digest keep it from adding actions, or from reaching another state unnoticed.
     let open = Guarded(0)
-    for replica in replicas where replica.forwarding.application != nil && shouldWait() {
-      guard let leadership = replica.node.metrics.leadership else { continue }
+    for replica in replicas where shouldWait() {
+      guard replica.forwarding.application != nil || replica.node.stateCheck?.isDue == true,
+        let leadership = replica.node.metrics.leadership
+      else { continue }
       open.withLock { $0 += 1 }
       Task(executorPreference: replica.node.clock.taskExecutor) {
         await replica.application.confirmActions(as: leadership)
+        await replica.forwarding.logDigest()
         open.withLock { $0 -= 1 }
       }
     }

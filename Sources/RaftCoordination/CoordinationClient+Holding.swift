@@ -39,12 +39,22 @@ extension CoordinationClient {
   /// Runs the body each time this client is elected for a job, until the task is cancelled.
   ///
   /// At most one candidate leads at any time of the log. The body is cancelled as that of
-  /// ``withLock(_:by:permits:lease:within:_:)``, and runs again when this client is elected again. One
-  /// that returns gives the job to the next candidate.
+  /// ``withLock(_:by:permits:lease:within:_:)``, and runs again when this client is elected again. It
+  /// cannot return: it runs until it is cancelled or throws.
   ///
   /// - Throws: The body's own error; ``CoordinationError/refused(_:)``.
   public func lead(
     _ job: String, by owner: String = "", lease: Duration = .seconds(15),
+    _ body: @escaping @Sendable (_ token: UInt64) async throws -> Never
+  ) async throws {
+    try await self.takeTurns(at: job, by: owner, lease: lease) { token in try await body(token) }
+  }
+
+  /// Runs the body as ``lead(_:by:lease:_:)`` does, but lets it return.
+  ///
+  /// A body that returns gives the job to the next candidate, and this client is a candidate again.
+  package func takeTurns(
+    at job: String, by owner: String, lease: Duration,
     _ body: @escaping @Sendable (_ token: UInt64) async throws -> Void
   ) async throws {
     let request = Coordination.Acquisition(job, by: owner, lease: lease)

@@ -60,16 +60,17 @@ extension RaftServer {
   /// the job at most a third of a lease after the lease has ended. Each waiting server that has
   /// crashed within the last lease can add up to a lease and a third to that time.
   ///
-  /// A job that returns, or throws a transient `ClusterError` such as `unavailable`, starts again
-  /// on the next server.
+  /// The job cannot return: it runs until it is cancelled or throws. After a transient
+  /// `ClusterError` such as `unavailable`, it starts again on the next server. For work that shall
+  /// happen once, use a write with an idempotency key, or a timer.
   ///
   /// - Throws: Any other error of the job; `ClusterError` if the machine cannot have locks.
   public func runOnOneServer(
     _ name: String, lease: Duration = .seconds(15),
-    _ job: @escaping @Sendable (HeldLock<Machine>) async throws -> Void
+    _ job: @escaping @Sendable (HeldLock<Machine>) async throws -> Never
   ) async throws {
     try await self.replica.holdingLock { owner in
-      try await self.coordination.lead(name, by: owner, lease: lease) { token in
+      try await self.coordination.takeTurns(at: name, by: owner, lease: lease) { token in
         do {
           try await job(HeldLock(name: name, token: token, forwarding: self.forwarding))
         } catch let error as ClusterError where error.isTransient {

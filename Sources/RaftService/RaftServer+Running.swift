@@ -35,6 +35,7 @@ extension RaftServer {
   /// 2. The work is cancelled, and has ``ServerOptions/drainTimeout`` to finish its requests.
   /// 3. Locks are released, and writes in flight end.
   /// 4. A leader transfers its leadership, and the node stops.
+  /// 5. A state in memory is stored in a snapshot, which may take another `drainTimeout`.
   ///
   /// The ``executor`` runs until the work has returned, but for at most another `drainTimeout`.
   ///
@@ -155,6 +156,8 @@ extension RaftServer {
     await Task(executorPreference: self.node.clock.taskExecutor) {
       await self.stop(application, until: drained)
     }.value
+    // The last snapshot and work that ignores its cancellation share this time.
+    let end: Deadline = self.node.clock.deadline(in: self.options.drainTimeout)
     await node.value
     maintenance.cancel()
     await maintenance.value
@@ -162,7 +165,7 @@ extension RaftServer {
     // whose work is the host and must still close its store.
     if drained.current == nil, !self.isRegistry {
       _ = await Task(executorPreference: self.node.clock.taskExecutor) {
-        await drained.value(within: self.options.drainTimeout, on: self.node.clock)
+        await drained.value(within: max(end.remaining, .zero), on: self.node.clock)
       }.value
     } else {
       await application.value
@@ -204,6 +207,9 @@ extension RaftServer {
     // A host has already archived its last entries, before it stopped its groups.
     if !self.isRegistry, self.node.metrics.failure == nil {
       await self.backups?.archiver?.archiveLastEntries(before: deadline)
+    }
+    if self.node.metrics.failure == nil {
+      self.node.storeSnapshotAtStop(before: clock.deadline(in: limit))
     }
     await self.replica.stop()
     await self.backups?.archiver?.finishUploads(before: deadline, self.logger)

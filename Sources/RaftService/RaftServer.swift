@@ -142,7 +142,6 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     _ makeNode: (any Transport) throws -> RaftNode<Machine>
   ) async throws {
     let logger = options.logger.of(id)
-    (Machine.self as? any CheckedMachine.Type)?.reportIneffectiveDeclarations(to: logger)
     if options.raisesDescriptorLimit { raft_raise_descriptor_limit() }
     let lifecycle = Lifecycle(directory: directory)
     let formation: Formation<Machine>

@@ -199,7 +199,7 @@ extension SessionMachine {
     [false, true].contains { isReleased in
       var writer = PayloadWriter()
       writer.isCanonical = true
-      writer.writesLegacyEncoding = isReleased
+      writer.reproducesReleasedForm = isReleased
       Machine.encode(command, into: &writer)
       return writer.bytes.withUnsafeBytes(Fingerprint.of) == fingerprint
     }

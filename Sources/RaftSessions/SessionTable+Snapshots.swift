@@ -24,7 +24,7 @@ extension SessionTable {
       for response in session.responses {
         piece.write(response.serial)
         piece.write(response.fingerprint)
-        piece.write(try await self.encoded(response.response, for: sink))
+        piece.write(try await self.encoded(response.response))
       }
       if piece.bytes.count >= 1 << 16 {
         try await sink.write(piece: piece)
@@ -39,13 +39,13 @@ extension SessionTable {
   ///
   /// If that fails, the response is left out; while a member could not read such a snapshot, the
   /// error abandons it.
-  private func encoded(_ response: Response?, for sink: SnapshotSink) async throws -> [UInt8] {
+  private func encoded(_ response: Response?) async throws -> [UInt8] {
     guard let response else { return [Self.discarded] }
     do {
       // In a check of its own, a failure does not abandon the snapshot.
-      return try await SnapshotEncoding.checking(writesLegacyEncoding: !self.isLimited) {
-        var writer = sink.makeWriter()
-        writer.encode(response)
+      return try await SnapshotEncoding.checking {
+        var writer = PayloadWriter()
+        writer.encode(response: response)
         return writer.bytes
       }
     } catch {

@@ -10,6 +10,7 @@ protocol Replica: Sendable {
   /// The newest version of the machine that it supports, if it is the replica of a host's group.
   var hostedVersion: Int? { get }
   var triggers: Triggers { get }
+  func omitSnapshotAtStop()
   func halt(_ error: StorageError)
   func state() async throws -> ReplicaState
 }
@@ -19,10 +20,11 @@ extension RaftServer: Replica {
   var application: ApplicationService? { self.forwarding.application }
   var hostedVersion: Int? { self.node.hosting?.machineVersion }
   var triggers: Triggers { self.node.triggers }
+  func omitSnapshotAtStop() { self.node.omitSnapshotAtStop() }
   func halt(_ error: StorageError) { self.node.halt(error) }
 
   func state() async throws -> ReplicaState {
-    try await self.node.read { ReplicaState($0, summary: self.application?.summary) }
+    try await self.node.inspect { ReplicaState($0, summary: self.application?.summary) }
   }
 }
 
@@ -103,17 +105,16 @@ struct ReplicaGroup {
     return self.replicas.filter { membership?.isMember($0.metrics.id) == true }
   }
 
-  /// How the state of a replica differs, if the leader or that replica knows it.
+  /// Why a replica is out of service, if its state differs from the one in the log.
   var divergence: String? {
-    self.leader?.metrics.divergences.first?.description
-      ?? self.members.lazy.compactMap { $0.metrics.problems[.diverged]?.description }.first
+    self.members.lazy.compactMap { $0.metrics.problems[.diverged]?.description }.first
   }
 
   /// What has yet to happen until there is a leader, and all members have applied its whole log.
   var backlog: String? {
     guard let leader = self.leader?.metrics else { return "\(self.prefix)there is no leader" }
     let late = self.members.first {
-      $0.metrics.pause == nil
+      $0.metrics.pause == nil && $0.metrics.problems[.diverged] == nil
         && ($0.metrics.applied != leader.lastLogID || $0.metrics.vote != leader.vote)
     }
     if let late {

@@ -14,47 +14,21 @@ struct ReplicaState: Equatable, Sendable {
   private let bytes: [UInt8]?
   private let digest: UInt64?
   private let summary: String?
-  /// A property of a `ReplicatedState` that a snapshot would lose.
-  let unsavedField: String?
+  /// Why the snapshot of a `ReplicatedState` would be abandoned.
+  let snapshotFailure: String?
 
   init<Machine: StateMachine>(_ machine: Machine, summary: String?) {
     var writer = PayloadWriter()
     writer.isCanonical = true
     if let state = machine as? any Encodable { writer.encode(state) }
     self.bytes = writer.bytes.isEmpty || writer.rejection != nil ? nil : writer.bytes
-    let state = machine as? any ReplicatedState
-    self.unsavedField = state.flatMap { state in
-      state.copy(from: writer.bytes).flatMap { Self.lostProperty(of: state, in: $0, at: "state") }
-    }
+    var snapshot = PayloadWriter()
+    snapshot.checksFields = true
+    if let state = machine as? any ReplicatedState { snapshot.encode(state) }
+    self.snapshotFailure = snapshot.rejection
     (self.type, self.digest, self.summary) = (
       ObjectIdentifier(Machine.self), machine.digest, summary
     )
-  }
-
-  /// Objects are left out, since they may be caches.
-  private static func lostProperty(of value: Any, in copy: Any, at path: String) -> String? {
-    let (own, other) = (Mirror(reflecting: value), Mirror(reflecting: copy))
-    switch own.displayStyle {
-    case .class: return nil
-    case .struct where value is any Collection, .set, .dictionary:
-      // The order of these may differ.
-      let counts = [value, copy].map { ($0 as? any Collection)?.count }
-      return counts[0] == counts[1] ? nil : path
-    case _ where own.children.count != other.children.count: return path
-    case _ where own.children.isEmpty: return "\(value)" == "\(copy)" ? nil : path
-    default:
-      // A type with its own description, such as a date, may have several forms of one value.
-      if own.displayStyle == .struct, value is any CustomStringConvertible, "\(value)" == "\(copy)"
-      {
-        return nil
-      }
-      for (index, (own, other)) in zip(own.children, other.children).enumerated()
-      where own.label?.hasPrefix("$__lazy") != true {
-        let path = path + (own.label.map { ".\($0)" } ?? "[\(index)]")
-        if let lost = Self.lostProperty(of: own.value, in: other.value, at: path) { return lost }
-      }
-      return nil
-    }
   }
 
   /// The first difference, as the end of a sentence about this replica and the other server.
@@ -137,8 +111,4 @@ struct ReplicaState: Equatable, Sendable {
     default: return "nil"
     }
   }
-}
-
-extension ReplicatedState {
-  fileprivate func copy(from bytes: [UInt8]) -> Self? { try? bytes.decoded() }
 }

@@ -30,7 +30,13 @@ extension Site {
     for (id, running, _) in self.running {
       let groups = running.process.groups.map { ("group '\($0.group)': ", $0.server) }
       for (prefix, replica) in [("", running.process.main)] + groups {
-        guard let text = replica?.application?.mistake, !self.allows(text) else { continue }
+        // A replica that has differed has taken another's state, so the comparison at the end would pass.
+        let texts: [String?] = [
+          replica?.application?.mistake, replica?.metrics.divergences.first?.description,
+        ]
+        guard let text = texts.compactMap(\.self).first(where: { !self.allows($0) }) else {
+          continue
+        }
         self.mistake.withLock { $0 = $0 ?? TestClusterError("\(prefix)server \(id): \(text)") }
       }
     }
@@ -102,10 +108,8 @@ extension Site {
       throw TestClusterError(group.prefix + failure)
     }
     for (group, states) in states {
-      guard let path = states.lazy.compactMap(\.state.unsavedField).first else { continue }
-      throw TestClusterError(
-        "\(group.prefix)\(path) has another value after a snapshot is restored: encode it, or "
-          + "compute it in init(from:)")
+      guard let reason = states.lazy.compactMap(\.state.snapshotFailure).first else { continue }
+      throw TestClusterError("\(group.prefix)the state has no snapshot: \(reason)")
     }
   }
 
@@ -131,7 +135,7 @@ extension Site {
           "\(group.prefix)server \(id) differs from server \(usual.id) \(difference)")
       }
     }
-    // A difference that a later command or snapshot has covered.
+    // All replicas may differ from the log in the same way.
     if let divergence = group.divergence {
       throw TestClusterError("\(group.prefix)\(divergence)")
     }

@@ -55,6 +55,16 @@ extension TestCluster {
     if losingDisk { try self.erase(number) }
   }
 
+  /// Shuts a server down in order, but so that its next start replays the log.
+  package func stopWithoutSnapshot(_ id: NodeID) async throws {
+    if let process = try self.site.server(id).running?.process {
+      for replica in process.groups.compactMap(\.server) + [process.main] {
+        replica.omitSnapshotAtStop()
+      }
+    }
+    try await self.stop(id)
+  }
+
   /// Cuts the power of a server, whose disk keeps what this mode keeps.
   package func crash(_ number: Int, _ mode: CrashMode) async throws {
     try await self.site.crash(NodeID(UInt64(number)), mode)

@@ -259,15 +259,9 @@ public struct TestCluster<Server: Sendable>: Sendable {
   func upgrade<New>(_ id: NodeID, running program: @escaping Site.Program) async throws
     -> TestCluster<New>
   {
-    if let process = try self.site.server(id).running?.process {
+    if try self.site.server(id).running != nil {
       // The new build must read the snapshots of the former one on some servers, and its log on others.
-      if !id.rawValue.isMultiple(of: 2) {
-        for replica in process.groups.compactMap(\.server) + [process.main] {
-          replica.triggers.buildSnapshot()
-        }
-        await self.site.clock.settle()
-      }
-      try await self.stop(id)
+      try await id.rawValue.isMultiple(of: 2) ? self.stopWithoutSnapshot(id) : self.stop(id)
     }
     try await self.site.start(id, with: program)
     try await self.site.recover()

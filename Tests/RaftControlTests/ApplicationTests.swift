@@ -73,6 +73,7 @@ private enum Tables: SQLiteApplication {
     }
   }
 
+  static let migrations: SQLiteMigrations = []
   static let operations: Operations<Tables> = ["remind": Remind.self, "stumble": Stumble.self]
 }
 #endif

@@ -55,6 +55,7 @@ private enum StoredPost: SQLiteApplication {
     }
   }
 
+  static let migrations: SQLiteMigrations = []
   static let operations: Operations<StoredPost> = ["send": Send.self]
 }
 #endif

@@ -18,6 +18,7 @@ private enum Coupons: SQLiteApplication {
     }
   }
 
+  static let migrations: SQLiteMigrations = []
   static let operations: Operations<Coupons> = ["run": Run.self]
 
   /// The machine of a build with these steps.
@@ -101,8 +102,8 @@ struct MigrationRepairTests {
       _ = try await Self.replace(
         with: ["CREATE TABLE coupons (code TEXT PRIMARY KEY)", orders], in: cluster)
       let failed: Report = try await Self.follow(
-        Self.repair(address, "--after", "DELETE FROM coupons"))
-      #expect(failed.code == .failed && failed.output.contains("foreign keys have no actions"))
+        Self.repair(address, "--after", "DROP TABLE coupons"))
+      #expect(failed.code == .failed && failed.output.contains("leaves rows without a parent"))
       let rebuild: String =
         "CREATE TABLE copy (code TEXT PRIMARY KEY); INSERT INTO copy SELECT * FROM coupons; "
         + "DROP TABLE coupons; ALTER TABLE copy RENAME TO coupons"

@@ -71,6 +71,9 @@ struct RecoverTests {
       for name in ["a", "b"] { try await host.createGroup(name, within: Self.limit) }
       for _ in 0..<120 { try await host.group("b", within: .generous).write(1, within: Self.limit) }
       try await host.group("a", within: .generous).write(7, within: Self.limit)
+      for name in ["a", "b"] {
+        try await host.group(name, within: .generous).node.omitSnapshotAtStop()
+      }
       await cluster.stopAll()
       let (data, files) = ("\(cluster.directory)/0/groups", SystemFileSystem())
       let intact = try await Invocation(["log", "verify", data, "--format", "json"]).perform()
@@ -120,6 +123,7 @@ struct RecoverTests {
       for _ in 0..<300 {
         try await hosts[0].group("a", within: .generous).write(1, within: Self.limit)
       }
+      for host in hosts { try await host.group("a", within: .generous).node.omitSnapshotAtStop() }
       await cluster.stopAll()
       let paths = (0...2).map { "\(cluster.directory)/\($0)/groups" }
       for (path, offset) in zip(paths, [firstHole, 16_384, 28_672]) {

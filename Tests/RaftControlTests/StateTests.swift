@@ -55,6 +55,7 @@ struct StateTests {
       #expect(try await Self.run(file) == Report(output: Self.json(.max - 1), note: note))
 
       try await server.write(1, within: Servers.limit)
+      server.node.omitSnapshotAtStop()
       await site.stopAll()
       let stopped = try await Self.run(data)
       #expect(stopped.output == Self.json(.max - 1))

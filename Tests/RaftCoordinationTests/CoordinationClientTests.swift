@@ -105,6 +105,7 @@ struct CoordinationClientTests {
             try await client.lead("job", by: name, lease: .seconds(3)) { token in
               reigns.withLock { $0.append((name, token)) }
               await server.clock.sleep(for: .seconds(3600))
+              throw CancellationError()
             }
           }
           #expect(await server.wait { !$0.holders(of: "job").isEmpty })

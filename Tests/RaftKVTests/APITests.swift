@@ -24,7 +24,7 @@ struct APITests {
       #expect(try await server.text("/linearizable_read", #""foo""#) == Self.nobody)
       #expect(try await server.text("/get_linearizer") == Self.nobody)
       #expect(try await server.text("/change-membership", "[1]") == Self.nobody)
-      #expect(try await server.text("/read", #""foo""#) == #"{"Ok":{"value":null}}"#)
+      #expect(try await server.text("/local_read", #""foo""#) == #"{"Ok":{"value":null}}"#)
       #expect(
         try await server.text("/follower_read", #""foo""#)
           == #"{"Err":{"message":"no leader is known here: try again"}}"#)
@@ -38,6 +38,17 @@ struct APITests {
       #expect(try metrics["id"].uint64() == 1)
       #expect(try metrics["state"].string() == "Learner")
       #expect(try metrics["current_leader"].isNull)
+    }
+  }
+
+  @Test("A read at a server that belongs to no cluster is rejected after the read timeout")
+  func readWithoutCluster() async throws {
+    let brief: @Sendable (inout ServeOptions) -> Void = {
+      $0.configuration.readTimeout = .milliseconds(100)
+    }
+    try await ServerUnderTest.with([1], configure: brief) { servers in
+      let text: String = try await servers[0].text("/read", #""foo""#)
+      #expect(text == Self.nobody)
     }
   }
 
@@ -99,7 +110,7 @@ struct APITests {
       #expect(
         try await server.text("/write", #"{"Set":{"key":"foo","value":"bar"}}"#)
           == respond(last + 1, first))
-      for path in ["/read", "/linearizable_read", "/lease_read", "/follower_read"] {
+      for path in ["/read", "/local_read", "/linearizable_read", "/lease_read", "/follower_read"] {
         #expect(try await server.text(path, #""foo""#) == #"{"Ok":{"value":\#(first)}}"#)
         #expect(try await server.text(path, #""none""#) == #"{"Ok":{"value":null}}"#)
       }
@@ -217,8 +228,9 @@ struct APITests {
         #expect(Self.unnamed(try await follower.text("/get_linearizer")) == forward)
         let value = try await leader.text("/read", #""foo""#)
         #expect(value.contains(#""value":"bar""#))
-        #expect(try await follower.text("/follower_read", #""foo""#) == value)
-        #expect(try await follower.text("/read", #""foo""#) == value)
+        for path in ["/read", "/follower_read", "/local_read"] {
+          #expect(try await follower.text(path, #""foo""#) == value)
+        }
       }
     }
   }
@@ -231,6 +243,20 @@ struct APITests {
       servers[1].end()
       let text = try await servers[0].await("QuorumNotEnough", in: "/linearizable_read", #""foo""#)
       #expect(text == #"{"Err":{"QuorumNotEnough":{"cluster":"[1,2]","got":[1]}}}"#)
+    }
+  }
+
+  @Test("A server without its majority returns a value only to a local read", arguments: [0, 1])
+  func readWithoutMajority(survivor: Int) async throws {
+    try await ServerUnderTest.withCluster([1, 2]) {
+      $0.configuration.readTimeout = .seconds(2).scaled
+    } _: { servers in
+      _ = try await servers[0].text("/write", #"{"Set":{"key":"door","value":"open"}}"#)
+      let value: String = try await servers[survivor].await("open", in: "/read", #""door""#)
+      servers[1 - survivor].end()
+      let rejection: String = try await servers[survivor].await("Err", in: "/read", #""door""#)
+      #expect(rejection.contains("ForwardToLeader") || rejection.contains("QuorumNotEnough"))
+      #expect(try await servers[survivor].text("/local_read", #""door""#) == value)
     }
   }
 

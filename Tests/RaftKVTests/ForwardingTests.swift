@@ -21,7 +21,7 @@ struct ForwardingTests {
       options.configuration.writeBytesMax = 4096
     } _: { servers in
       #expect(try await servers[1].text("/write", Self.set("a")).hasPrefix(#"{"Ok":"#))
-      #expect(try await servers[1].text("/read", #""a""#).contains(#""value":"v""#))
+      #expect(try await servers[1].text("/local_read", #""a""#).contains(#""value":"v""#))
       #expect(try await servers[2].text("/write", Self.set("a")).contains("ForwardToLeader"))
       let deleted = try await servers[1].text("/write", #"{"Delete":{"key":"a"}}"#)
       #expect(deleted.contains(#""succeeded":true,"results":[{"value":{"value":"v""#))
@@ -74,7 +74,7 @@ struct ForwardingTests {
       #expect(try await servers[0].text("/transfer-leader", #"{"to":2}"#) == #"{"Ok":2}"#)
       _ = try await servers[1].await(#""state":"Leader""#, in: "/metrics")
       #expect(try await write(commands[0], at: 1) == firsts[0])
-      #expect(try await servers[1].text("/read", #""a""#).contains(#""value":null"#))
+      #expect(try await servers[1].text("/local_read", #""a""#).contains(#""value":null"#))
     }
   }
 

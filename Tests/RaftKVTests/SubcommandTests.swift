@@ -110,7 +110,9 @@ struct SubcommandTests {
       #expect(lines.count == 5 && lines[2].contains("  follower           "))
       #expect(lines[3].contains("  follower, witness  "))
       #expect(try await servers[2].text("/metrics").contains(#""role":"Witness""#))
-      #expect(try await servers[2].text("/read", #""colour""#).contains(#"{"Err":{"Witness":"#))
+      for path in ["/read", "/local_read"] {
+        #expect(try await servers[2].text(path, #""colour""#).contains(#"{"Err":{"Witness":"#))
+      }
       servers[1].end()
       #expect(try await subcommands.put("colour", "green").code == .done)
       #expect(try await subcommands.get("colour").output == "green\n")

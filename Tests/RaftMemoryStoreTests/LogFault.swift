@@ -78,6 +78,7 @@ enum LogFault: String, CaseIterable, Sendable {
   case purgesTakeTheVoteByPowerCuts
   case purgedPositionIsLostByPowerCuts
   case otherIncarnationAfterPowerCuts
+  case syncsOnlyItsOwnWrites
 
   // What it does when its device fails.
   case failuresAreNotReported
@@ -174,6 +175,7 @@ enum LogFault: String, CaseIterable, Sendable {
     case .purgesTakeTheVoteByPowerCuts:
       "A purge removes nothing else if the power is cut"
     case .purgedPositionIsLostByPowerCuts: "A purge beyond the end is whole after a power cut"
+    case .syncsOnlyItsOwnWrites: "What a start finds after a kill survives a power cut"
     case .failuresAreNotReported: "A write to a failing device is reported as failed"
     case .failuresAreReportedAsDone: "A vote that cannot be written is reported as failed"
     case .failuresOfTruncationsAreForgotten:

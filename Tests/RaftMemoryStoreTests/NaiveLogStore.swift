@@ -98,6 +98,7 @@ final class NaiveLogStore: LogStore {
       power.wrote(written)
       return power.isBroken
     }
+    self.power.withLock { $0 }.afterWrite?()
     self.reporting.withLock { reporting in
       if isBroken, self.fault != .failuresAreReportedAsDone { reporting.isFailing = true }
       let isFailing = reporting.isFailing

@@ -13,7 +13,11 @@ struct NaivePower: Sendable {
   private var before: NaiveLogDisk
   /// What the disk held after the last write, durable or not.
   private var newest: NaiveLogDisk
+  /// What was durable when the previous process was killed; `nil` if none was.
+  private var inherited: NaiveLogDisk?
   var isBroken = false
+  /// Called after each write, before that is durable.
+  var afterWrite: (@Sendable () -> Void)?
 
   init(_ disk: NaiveLogDisk) {
     self.kept = disk
@@ -32,6 +36,13 @@ struct NaivePower: Sendable {
     self.sequence = sequence
     self.before = self.kept
     self.kept = disk
+  }
+
+  /// The same device for the next process, if this one is killed now.
+  func afterKill() -> NaivePower {
+    var next = NaivePower(self.kept)
+    next.inherited = self.kept
+    return next
   }
 
   /// The disk after a power cut.
@@ -60,6 +71,9 @@ struct NaivePower: Sendable {
       left.stored.purged = self.before.stored.purged
     case .otherIncarnationAfterPowerCuts:
       left.stored.incarnation = Incarnation(.random(in: .min ... .max))
+    case .syncsOnlyItsOwnWrites:
+      left = self.inherited ?? self.kept
+      left.stored.vote = self.kept.stored.vote
     default:
       break
     }

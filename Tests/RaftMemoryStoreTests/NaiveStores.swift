@@ -35,6 +35,18 @@ struct NaiveStores: CrashingStoreFactory, FailingStoreFactory, DamagingStoreFact
       location.power.withLock { $0.remains() }, location.snapshots.withLock { $0.remains() })
   }
 
+  func observeKills(at location: Place, _ body: @escaping @Sendable (Place) -> Void) {
+    location.power.withLock { power in
+      power.afterWrite = {
+        body(
+          Place(
+            log: Guarded(location.log.withLock { $0 }),
+            power: Guarded(location.power.withLock { $0.afterKill() }),
+            snapshots: Guarded(location.snapshots.withLock { $0 })))
+      }
+    }
+  }
+
   func breakDevice(of location: Place) {
     location.power.withLock { $0.isBroken = true }
     location.snapshots.withLock { $0.isBroken = true }
@@ -60,7 +72,9 @@ struct NaiveStores: CrashingStoreFactory, FailingStoreFactory, DamagingStoreFact
     return self.location(log, snapshots)
   }
 
-  func removePlace(_ location: Place) {}
+  func removePlace(_ location: Place) {
+    location.power.withLock { $0.afterWrite = nil }
+  }
 
   /// What the case with this name finds in these stores; `nil` if they keep the rule.
   func finding(of name: String) async -> StoreFinding? {

@@ -29,7 +29,8 @@ struct FixtureTests {
           #expect(replica.effects.compactMap(\.text).sorted() == effects.sorted())
           #expect(replica.events.count == (fixture.release.hasOperations ? 2 * rounds.count : 0))
           for line in replica.contents.lines {
-            #expect(line.version == (line.name.hasPrefix("late") ? 2 : 1))
+            let isRaised = line.name.hasPrefix("late") || !fixture.release.startsAtVersion1
+            #expect(line.version == (isRaised ? 2 : 1))
           }
         }
       }

@@ -25,6 +25,8 @@ struct Release: Sendable, CustomTestStringConvertible {
   var hasOptions: Bool { self.isAtLeast([0, 6]) }
   /// Whether a completion learns more of its effect than a failure.
   var hasOutcomes: Bool { self.isAtLeast([0, 7]) }
+  /// Whether its new clusters start at version 1 of the machine, whatever their servers support.
+  var startsAtVersion1: Bool { !self.isAtLeast([0, 8]) }
 
   private func isAtLeast(_ numbers: [Int]) -> Bool {
     !self.version.split(separator: ".").compactMap { Int($0) }.lexicographicallyPrecedes(numbers)

@@ -58,8 +58,8 @@ struct Reopening<Kind: Journal, Holder: TestedHolder<Kind.Machine>>: Sendable {
       Kind.makeMachine(in: directory)
     } body: { cluster in
       cluster.setClocks(soonAfter: report.time)
-      // The old entries include operations that change the state and then throw.
-      cluster.allowMistakes { $0.contains("has changed the state and then thrown") }
+      // The old entries include an effect with an invalid policy, which they have dropped.
+      cluster.allowMistakes { $0.contains("an effect was dropped") }
       try await start(cluster)
       var reopened = ReopenedCluster<Kind, Holder>(
         cluster: cluster, release: self.release, isRestored: isRestored, expected: report)

@@ -19,7 +19,6 @@ struct StoredSessionsTests {
         try await Self.compare(cluster, with: report, "after the first start")
         #expect(cluster.unexpectedErrors == [])
 
-        // A cluster of 0.2.0 changes its encoding with the version, and so the bytes of a retry.
         try await cluster.leader.node.raiseMachineVersion(to: 2)
         try await Self.compare(cluster, with: report, "under version 2")
 

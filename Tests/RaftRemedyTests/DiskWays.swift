@@ -100,7 +100,7 @@ enum DiskWays {
     WayOut("the others are down", following: "Start the other servers") { drill in
       try await RegisterServers.withOne { cluster in
         try await cluster.add(2, at: 3, note: Self.note)
-        try await cluster.stopAll()
+        for id in cluster.ids { try await cluster.stopWithoutSnapshot(id) }
         try Self.corruptEntry(on: cluster.disk(3))
         try await drill.expectProblem(at: cluster.start(3), in: cluster)
         for number in 1...2 { try await cluster.start(number) }

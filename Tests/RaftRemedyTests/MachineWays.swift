@@ -10,7 +10,7 @@ import Testing
 
 /// Ways out of the mistakes of an application.
 ///
-/// An upgrade takes a snapshot first on servers with an odd ID, so only the others compute their state again.
+/// An upgrade stores no snapshot on servers with an even ID, so only those compute their state again.
 enum MachineWays {
   /// Runs a test on three servers, each of which has the machine for its number; the first leads.
   private static func run(
@@ -26,60 +26,69 @@ enum MachineWays {
       })
   }
 
+  /// Lets a build that adds another number replay the log on all servers.
+  private static func replayWithFlaw(
+    _ drill: Drill, then body: @escaping @Sendable (RegisterServers) async throws -> Void
+  ) async throws {
+    try await Self.run { _ in
+      Register()
+    } body: { cluster in
+      try await cluster.add(1, at: 1)
+      try await cluster.advance(by: .seconds(3))
+      for id in cluster.ids { try await cluster.crash(id) }
+      for id in cluster.ids {
+        try await cluster.upgrade(
+          id, to: Register(stateFlaw: 100), configure: { $1.allowsOperators = true })
+      }
+      try await drill.expectProblem(at: cluster[2], in: cluster)
+      try await body(cluster)
+    }
+  }
+
   static let diverged: [WayOut] = [
-    WayOut("the log is applied again", following: "and restart the server") { drill in
-      try await Self.run {
-        Register(stateFlaw: $0 == 2 ? 100 : 0)
-      } body: { cluster in
-        try await cluster.add(1, at: 1)
-        try await drill.expectProblem(at: cluster[2], in: cluster)
-        try await cluster.upgrade(2, to: Register())
-        try await drill.expectRecovery(of: cluster, with: [1])
-      }
-    },
-    WayOut("a snapshot has the wrong state", following: "move its directory aside") { drill in
-      try await Self.run {
-        Register(stateFlaw: $0 == 3 ? 100 : 0)
-      } body: { cluster in
-        try await cluster.add(1, at: 1)
-        try await drill.expectProblem(at: cluster[3], in: cluster)
-        try await cluster.upgrade(3, to: Register())
-        try await cluster.advance(by: .seconds(10))
-        try await drill.expectProblem(at: cluster[3], in: cluster)
-        try await cluster.stopAndStart(3, emptied: true)
-        try await drill.expectRecovery(of: cluster, with: [1])
-      }
-    },
-    WayOut("the replica of a group", following: "move the group away and back") { drill in
-      try await RegisterHosts.withOne { hosts in
-        try await hosts[3].group("a").node.withStateMachine { $0.numbers = [100] }
-        for number in 2...3 {
-          try await hosts.advance(by: .seconds(70))
-          try await hosts[1].group("a").write(Register.Add(number: number))
+    WayOut("a server has the former build", following: "Wait until it has fetched the state") {
+      drill in
+      try await Self.replayWithFlaw(drill) { cluster in
+        try await cluster.upgrade(1, to: Register())
+        try await cluster.wait {
+          try cluster.ids.allSatisfy { try cluster[$0].node.problems.isEmpty }
         }
-        #expect(try await drill.expectProblem(at: hosts[3], in: hosts).contains("group 'a'"))
-        try await hosts[1].moveGroup("a", to: [1, 2])
-        try await hosts[1].moveGroup("a", to: [1, 2, 3])
-        try await drill.expectRecovery(of: hosts, with: [1, 2, 3])
+        for id: NodeID in [2, 3] { try await cluster.upgrade(id, to: Register()) }
+        try await drill.expectRecovery(of: cluster, with: [1])
+      }
+    },
+    WayOut("the build was a mistake", following: "return to the former build") { drill in
+      try await Self.replayWithFlaw(drill) { cluster in
+        for id in cluster.ids { try await cluster.stop(id) }
+        for id in cluster.ids { try await cluster.upgrade(id, to: Register()) }
+        try await drill.expectRecovery(of: cluster, with: [1])
+      }
+    },
+    WayOut("the state is to stay", following: "accept this state with 'raftctl skip'") { drill in
+      try await Self.replayWithFlaw(drill) { cluster in
+        let index: LogIndex = try #require(try cluster[2].node.metrics.divergences.first).index
+        #expect(
+          try await drill.expectProblem(at: cluster[2], in: cluster).contains(
+            "raftctl skip \(index) "))
+        _ = try await cluster.operate(at: 2) { try await $0.skip("\(index)", in: nil) }
+        try await cluster.wait {
+          try cluster.ids.allSatisfy { try cluster[$0].node.problems.isEmpty }
+        }
+        for id in cluster.ids { try await cluster.upgrade(id, to: Register()) }
+        try await drill.expectRecovery(of: cluster, with: [101])
       }
     },
   ]
 
   static let statesDiffer: [WayOut] = [
-    WayOut("no two agree", following: "transfer the leadership to a server with the right") {
-      drill in
+    WayOut("no two agree", following: "Then restart the server") { drill in
       try await Self.run {
-        Register(stateFlaw: 100 * $0)
+        Register(stateFlaw: 100 * ($0 - 1))
       } body: { cluster in
         try await cluster.add(1, at: 1)
-        try await drill.expectProblem(at: cluster[1], in: cluster)
+        for id in 2...3 { try await drill.expectProblem(at: cluster[id], in: cluster) }
         for id in cluster.ids { try await cluster.upgrade(id, to: Register()) }
-        try await cluster.add(2, at: 2)
-        try await cluster[3].transferLeadership(to: 3)
-        try await drill.expectProblem(at: cluster[3], in: cluster)
-        try await cluster[3].transferLeadership(to: 2)
-        for id: NodeID in [1, 3] { try await cluster.empty(id) }
-        try await drill.expectRecovery(of: cluster, with: [1, 2])
+        try await drill.expectRecovery(of: cluster, with: [1])
       }
     }
   ]

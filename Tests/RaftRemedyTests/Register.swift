@@ -9,11 +9,12 @@ protocol NumberList: StateMachine {
 }
 
 /// The application of most scenarios.
-struct Register: ReplicatedState, NumberList {
+struct Register: ReplicatedState, NumberList, PartlyEncoded {
   typealias Event = Int
   typealias Effect = Int
 
   enum CodingKeys: CodingKey { case numbers, notes }
+  static let transientFields: Set<String> = ["stateFlaw", "eventFlaw"]
 
   struct Add: ReplicatedOperation {
     var number: Int

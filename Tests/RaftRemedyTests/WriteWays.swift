@@ -82,7 +82,10 @@ enum WriteWays {
   private static func slowDown(_ followers: [Int], for drill: Drill, reportedAt server: Int)
     async throws
   {
-    try await RegisterServers.withOne { cluster in
+    // Only the syncs of the writes are delayed, so no digests may come between them.
+    try await RegisterServers.withOne {
+      $1.configuration.digestInterval = 0
+    } body: { cluster in
       try await cluster.advance(by: .seconds(45))
       for number in 2...9 {
         cluster.hangDisk(of: followers[0], limit: .milliseconds(50))

@@ -9,6 +9,7 @@ struct ApplicationTests {
   private enum Orders: SQLiteApplication {
     typealias Event = String
     typealias Effect = String
+    static let migrations: SQLiteMigrations = []
     static let operations: Operations<Orders> = [
       "place": Submit.self, "pay": Pay.self, "expire": Expire.self,
     ]

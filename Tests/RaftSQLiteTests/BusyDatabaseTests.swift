@@ -184,7 +184,7 @@ struct BusyDatabaseTests {
       try await server.execute("PRAGMA secure_delete = ON; PRAGMA max_page_count = 90")
       try files.replaceFile(
         at: cluster.directory + "/dump", with: Array("CREATE TABLE t (x);".utf8))
-      try await server.importDatabase(from: cluster.directory + "/dump")
+      _ = try await server.importDatabase(from: cluster.directory + "/dump")
       #expect(try await server.query("PRAGMA max_page_count") == [90])
       func markCount() throws -> Int {
         try ["", "-wal"].flatMap {

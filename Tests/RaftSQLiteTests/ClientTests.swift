@@ -37,6 +37,7 @@ private enum Pantry: SQLiteApplication {
     }
   }
 
+  static let migrations: SQLiteMigrations = []
   static let operations: Operations<Self> = ["store": Store.self, "jars": Jars.self]
 }
 

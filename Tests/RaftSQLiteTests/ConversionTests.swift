@@ -94,6 +94,13 @@ private struct Deployment {
     try await self.site.waitUntilReady()
   }
 
+  /// Starts the converting build on a cluster of the former one; a new cluster would convert at once.
+  func startUnconverted() async throws {
+    try await self.start(.former)
+    await self.site.stopAll()
+    try await self.start(.converting)
+  }
+
   func replace(_ index: Int, by build: Build, losingDisk: Bool = false) async throws {
     try await self.site.stop(index)
     if losingDisk { try SystemFileSystem().removeAll(self.site.directory(self.name, at: index)) }
@@ -247,7 +254,7 @@ struct ConversionTests {
     try await LoopbackSite.with { site in
       let cluster = Deployment(site: site, purges: false)
       var count = 0
-      try await cluster.start(.converting)
+      try await cluster.startUnconverted()
       try await cluster.advance(&count)
       try await cluster.converting(0).backUp(to: site.file)
       for build in [Deployment.Build.former, .converting] {
@@ -266,7 +273,7 @@ struct ConversionTests {
     try await LoopbackSite.with { site in
       let cluster = Deployment(site: site)
       var count = 0
-      try await cluster.start(.converting)
+      try await cluster.startUnconverted()
       try await cluster.count("unconvertible", key: "first", at: 0)
       await #expect(throws: ClusterError.self) { try await cluster.converting(0).convertToSQLite() }
       #expect(site.count(ofMessage: "the state cannot be converted to SQLite") == 1)

@@ -61,14 +61,10 @@ struct JobTests {
     }
   }
 
-  @Test("An operation with an invalid policy, or beside release 0.5.0, has no effect")
+  @Test("An operation with a policy has no effect beside release 0.5.0")
   func rejections() async throws {
     try await Self.run { cluster in
       cluster.allowMistakes()
-      let invalid = await #expect(throws: SQLiteError.self) {
-        try await cluster[1].write(Act.ask(attempts: 0))
-      }
-      #expect(invalid?.message.hasSuffix("attempts must be at least 1") == true)
       try cluster[3].forwarding.versions[3] = 5
       try await cluster.stop(1)
       try await cluster.restart(1)

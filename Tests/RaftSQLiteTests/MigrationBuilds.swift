@@ -24,9 +24,9 @@ enum Users {
     "ALTER TABLE users ADD note; CREATE UNIQUE INDEX mails ON users (mail)",
   ]
 
-  /// It declares nothing, but has its own property with that name.
+  /// It leaves the schema to its operations.
   enum Undeclared: UsersBuild {
-    static let migrations = [Users.steps[0]]
+    static let migrations: SQLiteMigrations = []
   }
 
   enum First: UsersBuild {

@@ -72,7 +72,7 @@ struct MigrationTests {
     }
   }
 
-  @Test("An application keeps the history of its own operation, and its own property has no effect")
+  @Test("An application keeps the history of its own operation")
   func switching() async throws {
     typealias Old = Users.Undeclared
     try await TestCluster.run(
@@ -81,7 +81,7 @@ struct MigrationTests {
         await #expect(throws: SQLiteError(.invalid, "no such table: users")) {
           try await cluster[1].users("mail")
         }
-        try await cluster[1].write(Users.Migrate<Old>(steps: Old.migrations))
+        try await cluster[1].write(Users.Migrate<Old>(steps: [Users.steps[0]]))
         try await cluster[1].write(Users.Migrate<Old>(steps: Users.steps))
         // The second step would fail if it ran again.
         let upgraded = try await Self.upgrade(2, of: cluster)
@@ -205,9 +205,9 @@ struct MigrationTests {
           await #expect(throws: SQLiteError.self) {
             try await cluster[1].importDatabase(from: path, migratedThrough: 3)
           }
-          try await cluster[1].importDatabase(from: path, migratedThrough: 2)
+          return try await cluster[1].importDatabase(from: path, migratedThrough: 2)
         }
-        try await cluster.wait(for: task)
+        #expect(try await cluster.wait(for: task))
         #expect(try await cluster[1].users("note") == ["n"])
       })
   }

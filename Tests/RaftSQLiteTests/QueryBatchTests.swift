@@ -16,6 +16,7 @@ private enum Tables: SQLiteApplication {
   /// The `id`s of those that may end.
   static let released = Monitor<Set<String>>([])
 
+  static let migrations: SQLiteMigrations = []
   static let operations: Operations<Self> = [
     "run": Run.self, "select": Select.self, "wait": Wait.self,
   ]

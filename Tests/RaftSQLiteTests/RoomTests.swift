@@ -4,6 +4,7 @@ import RaftFiles
 import RaftMemoryStore
 import RaftSQLite
 import RaftTesting
+import TestServers
 import Testing
 
 @testable import RaftService
@@ -12,6 +13,7 @@ import Testing
 struct RoomTests {
   private enum Notes: SQLiteApplication {
     static let version = 2
+    static let migrations: SQLiteMigrations = []
     static let operations: Operations<Notes> = [
       "insert": Insert.self, "plan": Plan.self, "add": Add.self, "sweep": Sweep.self,
       "remove": Remove.self, "clear": Clear.self, "empty": Empty.self, "rewrite": Rewrite.self,
@@ -122,7 +124,7 @@ struct RoomTests {
   /// Runs the body while the followers are full, and checks the sizes of all notes after they have room again.
   private static func whileFull(
     after first: some SQLiteOperation<Notes> = Plan(sizes: []), expecting sizes: [Int],
-    _ body: @Sendable (Cluster) async throws -> Void
+    atVersion1: Bool = false, _ body: @Sendable (Cluster) async throws -> Void
   ) async throws {
     let store = FileStoreConfiguration(
       segmentSize: 64 << 10, segmentAllocation: .asWritten, reserveSize: 512 << 10, sealDelay: nil,
@@ -131,6 +133,13 @@ struct RoomTests {
       Notes.Machine(in: $0)
     } alongside: { _ in
     } body: { cluster in
+      if atVersion1 {
+        for number in 1...3 {
+          try await cluster.start(number, store: store) { $0.configuration.machineVersionMax = 1 }
+        }
+        try await cluster.waitUntilReady()
+        for id in cluster.ids { try await cluster.stop(id) }
+      }
       for number in 1...3 { try await cluster.start(number, store: store) }
       try await cluster[1].write(Insert(size: 1))
       try await cluster[1].transferLeadership(to: 1)
@@ -392,7 +401,7 @@ struct RoomTests {
 
   @Test("A rejected operation puts no version into force, and one that adds no page works")
   func version() async throws {
-    try await Self.whileFull(expecting: [1, 2]) { cluster in
+    try await Self.whileFull(expecting: [1, 2], atVersion1: true) { cluster in
       let error = await #expect(throws: ClusterError.self) {
         try await cluster[1].write(Insert(size: 20_000, requiredVersion: 2))
       }

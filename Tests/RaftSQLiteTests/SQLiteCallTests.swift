@@ -100,7 +100,8 @@ struct SQLiteCallTests {
     let machine: @Sendable (String) -> ConvertingMachine<Ticks> = { directory in
       ConvertingMachine(Ticks(), in: directory) { try $1.execute("CREATE TABLE t (x)") }
     }
-    try await TestCluster.run(machine: machine, servers: 1) { cluster in
+    try await TestCluster.run(Ticks(), servers: 1) { former in
+      let cluster = try await former.upgrade(1, machine: machine)
       let server: RaftServer<ConvertingMachine<Ticks>> = try await cluster.leader
       #expect(try await server.query(former: { _ in 1 }, database: { _ in 2 }) == 1)
       try await server.convertToSQLite()

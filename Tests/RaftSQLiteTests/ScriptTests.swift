@@ -301,8 +301,8 @@ struct ScriptTests {
         """)
     let first = "ALTER TABLE orders RENAME TO sales; CREATE TABLE orders (x)"
     #expect(try Self.migrate(log, [first]) == nil)
-    for start in ["", "PRAGMA foreign_keys = ON;"] {
-      let error = try Self.migrate(log, [first, start + "DROP TABLE old; DELETE FROM users"])
+    for change in ["DROP TABLE users", "PRAGMA foreign_keys = OFF; DELETE FROM users"] {
+      let error = try Self.migrate(log, [first, "DROP TABLE old; " + change])
       #expect(error?.constraint == .foreignKey)
       #expect(error?.message.hasSuffix("change those rows in it too") == true)
     }

@@ -254,13 +254,16 @@ struct TenantTests {
   @Test("Replicas that pause applying give their slots back")
   func pausedReplicas() async throws {
     try await TestCluster.runHosts(machine: Self.machine, servers: 1) {
+      $1.configuration.machineVersionMax = 1
       $1.openDatabasesMax = DatabaseBudget.defaultSlotCount
     } body: { cluster in
-      let newer = try cluster[1]
-      try await Self.forEachName { name in
-        try await Self.create(name, on: newer)
-        try await newer.group(name).node.raiseMachineVersion(to: 2)
+      // A group that the newer build created would make all later groups start at its version.
+      try await Self.forEachName { try await Self.create($0, on: cluster[1]) }
+      try await cluster.upgrade(1, machine: Self.machine) {
+        $1.openDatabasesMax = DatabaseBudget.defaultSlotCount
       }
+      let newer = try cluster[1]
+      try await Self.forEachName { try await newer.group($0).node.raiseMachineVersion(to: 2) }
       try await cluster.upgrade(1, machine: Self.machine) {
         ($1.configuration.machineVersionMax, $1.openDatabasesMax) = (
           1, DatabaseBudget.defaultSlotCount

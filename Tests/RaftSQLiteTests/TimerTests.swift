@@ -9,6 +9,7 @@ import Testing
 @Suite("Timers on SQLite")
 struct TimerTests {
   private enum Jobs: SQLiteApplication {
+    static let migrations: SQLiteMigrations = []
     static let operations: Operations<Jobs> = ["run": Run.self, "plan": Plan.self]
   }
 

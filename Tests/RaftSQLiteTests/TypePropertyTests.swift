@@ -170,7 +170,7 @@ struct TypePropertyTests {
       #expect(try replica.run("SELECT json(\(tree))").decode() == [tree])
       let data = Data(
         (0..<random.next() % 9).map { _ in UInt8.random(in: 0...255, using: &random) })
-      #expect(Base64.text(of: Array(data)) == data.base64EncodedString())
+      #expect(try SQLValue(encoding: [data]) == .text("[\"\(data.base64EncodedString())\"]"))
     }
   }
 
@@ -180,7 +180,8 @@ struct TypePropertyTests {
   func corruption(seed: Int) throws {
     var random = SeededGenerator(seed: UInt64(seed))
     func check<Value: Codable & Equatable>(_ value: Value) throws {
-      var bytes = Array(try #require(SQLValue(encoding: value).text).utf8)
+      // Only a `Decimal` can bind as a number, and its text is its description.
+      var bytes = Array((try SQLValue(encoding: value).text ?? "\(value)").utf8)
       let index = Int.random(in: bytes.indices, using: &random)
       let other = #"0159-+:.eTZ "[]{},"#.utf8.randomElement(using: &random) ?? 0
       bytes.replaceSubrange(index...index, with: Array(repeating: other, count: index % 3))

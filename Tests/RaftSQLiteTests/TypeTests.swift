@@ -48,8 +48,8 @@ struct TypeTests {
     try replica.run(
       """
       CREATE TABLE t (date DATETIME, id TEXT, data BLOB, url TEXT, price TEXT, ratio REAL, address, tags, missing);
-      INSERT INTO t VALUES (\(row.date), \(row.id), \(row.data), \(row.url), \(row.price), \(row.ratio),
-        \(row.address), \(row.tags), \(row.missing))
+      INSERT INTO t VALUES (\(row.date), \(row.id), \(row.data), \(row.url), \(row.price?.description),
+        \(row.ratio), \(row.address), \(row.tags), \(row.missing))
       """)
     #expect(try await replica.query("SELECT * FROM t", as: Record.self) == [row])
     #expect(
@@ -97,6 +97,43 @@ struct TypeTests {
       #expect(try result.decode(as: Loose?.self) == [Loose(cityName: name)])
       #expect(try result.decode(as: String?.self) == [json])
     }
+  }
+
+  @Test("A Timestamp that the compiler cannot see is rejected when its statement runs")
+  func hiddenTimestamp() throws {
+    func generic(_ value: some Encodable) -> SQL { "\(value)" }
+    let time = Timestamp(nanoseconds: 5)
+    for sql in [generic(time), generic(Timestamp?.some(time)), "\(each: [time])"] {
+      let error = #expect(throws: SQLiteError.self) { try sql.validate() }
+      #expect(error?.message.contains("(date: time)") == true)
+    }
+    #expect(generic(["at": time]).parameters == [.text(#"{"at":5}"#)])
+    #expect(SQLValue.$isLenient.withValue(true) { generic(time) }.parameters == [.integer(5)])
+  }
+
+  @Test("An optional property needs a column too")
+  func missingColumn() throws {
+    struct Row<Value: Decodable>: Decodable {
+      var first: Value?
+      var second: String?
+    }
+    struct Narrow: Decodable { var first: UInt8? }
+    struct Wide: Decodable { var first: Int128? }
+    struct Plain: Decodable { var first: Int? }
+    let types: [any Decodable.Type] = [Row<Date>.self, Narrow.self, Wide.self, Plain.self]
+    // The only column is a property here, although it looks like JSON.
+    let partial = SQLResult(columns: ["second"], rows: [[.text("{}")]])
+    let misspelled = SQLResult(columns: ["frist", "second"], rows: [[.integer(1), .null]])
+    let whole = SQLResult(columns: ["first", "second"], rows: [[.null, .null]])
+    #expect(throws: DecodingError.self) { try partial.decode(as: Row<Int>.self) }
+    func check<Value: Decodable>(_ type: Value.Type) throws {
+      let error = #expect(throws: DecodingError.self) { try misspelled.decode(as: type) }
+      #expect("\(error as Any)".contains("there is no column"))
+      #expect(try whole.decode(as: type).count == 1)
+      // A logged command that every replica runs must keep its result.
+      try SQLValue.$isLenient.withValue(true) { _ = try misspelled.decode(as: type) }
+    }
+    for type in types { try check(type) }
   }
 
   @Test("A type that encodes a single value is that value, and a conformance comes first")

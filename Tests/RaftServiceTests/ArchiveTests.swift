@@ -18,6 +18,7 @@ struct ArchiveTests {
 
   private func run(
     _ schedule: BackupSchedule? = nil, servers: Int = 3, keptForPeers: Int = 10_000,
+    digestInterval: Int = 256,
     _ body: @Sendable (Cluster) async throws -> Void
   ) async throws {
     let schedule = schedule ?? self.site.schedule()
@@ -26,6 +27,7 @@ struct ArchiveTests {
       configure: { _, options in
         (options.backups, options.configuration.entriesKeptForPeers) = (schedule, keptForPeers)
         (options.configuration.snapshotAfter, options.configuration.entriesKept) = (10, 0)
+        options.configuration.digestInterval = digestInterval
       }, body: body)
   }
 
@@ -53,7 +55,9 @@ struct ArchiveTests {
         times += try await Self.write(13...40, to: cluster)
         try await cluster.crash(.leader)
       }
-      let (index, time) = try await cluster.leader.node.withPosition { ($1?.index ?? 0, $2) }
+      let index = try await cluster.leader.node.withPosition { _, applied, _ in applied?.index ?? 0
+      }
+      let time: Timestamp = times[39] - .milliseconds(500)
       times += try await Self.write(41...43, to: cluster)
       for count in [1, 12, 13, 27, 40, 43] {
         #expect(try await self.site.numbers(until: .time(times[count - 1])) == Array(1...count))
@@ -255,7 +259,10 @@ struct ArchiveTests {
 
   @Test("The replay leaves out an entry that an operator has skipped")
   func skipped() async throws {
-    try await self.run(servers: 1) { cluster in try await Self.write(1...3, to: cluster) }
+    // Without digests, the entry before the last file is the second write.
+    try await self.run(servers: 1, digestInterval: 0) { cluster in
+      try await Self.write(1...3, to: cluster)
+    }
     let path = try self.site.paths(of: .log).last ?? ""
     var table = try self.site.files.archiveTable(at: path)
     let chunks = try self.site.files.readFile(at: path).dropLast(table.encoded.count)

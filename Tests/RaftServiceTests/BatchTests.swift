@@ -55,7 +55,9 @@ struct BatchTests {
       let call = cluster.task {
         try await cluster[2].write(contentsOf: Array(1...10), within: .seconds(600))
       }
-      try await cluster.wait { try await cluster[2].node.read { $0.numbers } == Array(0...4) }
+      try await cluster.wait {
+        try await cluster[2].node.read(.local) { $0.numbers } == Array(0...4)
+      }
       try await cluster.crash(1)
       cut.withLock { $0 = nil }
       #expect(try await cluster.wait(for: call) == Array(2...11))

@@ -289,7 +289,8 @@ struct ClientQueryTests {
         while hasRun.current == nil, count < 10_000 {
           count +=
             usesNode
-            ? try await server.node.read { _ in 1 } : try await server.read(.local) { _ in 1 }
+            ? try await server.node.read(.local) { _ in 1 }
+            : try await server.read(.local) { _ in 1 }
         }
         return count
       }.value

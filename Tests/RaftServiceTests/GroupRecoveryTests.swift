@@ -48,6 +48,8 @@ struct GroupRecoveryTests {
       }
       let server = try await hosts[1].group("a")
       try await server.transferLeadership(to: 1)
+      // The digest of the write follows it.
+      try await hosts.advance(by: .seconds(2))
       try await hosts.untilWellAndQuiescent()
       // The leader logs one more entry, which only it has.
       for id in [2, 3] { try await hosts[id].group("a").shutdown() }

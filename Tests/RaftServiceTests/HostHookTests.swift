@@ -149,7 +149,8 @@ struct HostHookTests {
       try await hosts.stop(3)
       try await Self.start(3, in: hosts, supporting: 2)
       try await hosts.waitUntilReady()
-      #expect(try await Self.write(1, to: "upgraded", in: hosts) == 1)
+      #expect(try await Self.write(1, to: "upgraded", in: hosts) == 2)
+      #expect(try await Self.write(1, to: "old", in: hosts) == 1)
       try await hosts[2].raiseMachineVersion()
       for name in ["old", "upgraded"] {
         #expect(try await hosts[3].group(name).node.metrics.machineVersion == 2)
@@ -187,9 +188,14 @@ struct HostHookTests {
   func raisedByCommand() async throws {
     try await TestCluster.runHosts { _ in
       Versions()
+    } configure: {
+      $1.configuration.machineVersionMax = $0 == 3 ? 1 : 2
     } body: { hosts async throws in
-      #expect(try await Self.write(1, to: "old", in: hosts) == 1)
+      for name in ["old", "first"] { #expect(try await Self.write(1, to: name, in: hosts) == 1) }
+      try await Self.start(3, in: hosts, supporting: 2)
+      try await hosts.waitUntilReady()
       #expect(try await Self.write(2, to: "first", in: hosts) == 2)
+      try await hosts.stop(3)
       #expect(try await Self.write(1, to: "new", in: hosts) == 2)
       #expect(try await Self.write(1, to: "old", in: hosts) == 1)
     }

@@ -43,7 +43,7 @@ struct HostRetryTests {
       try await hosts.untilWellAndQuiescent()
       try await hosts[2].group("a").node.core.post(.stop(.stateMachine("no descriptor")))
       try await hosts.write(7, to: "a", at: 1)
-      try await hosts.wait { (try? await hosts[2].group("a").node.read(\.numbers)) == [7] }
+      try await hosts.wait { (try? await hosts[2].group("a").node.read(.local, \.numbers)) == [7] }
     }
   }
 

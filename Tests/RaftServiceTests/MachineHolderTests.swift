@@ -23,8 +23,8 @@ struct MachineHolderTests {
       let server = try await cluster.leader
       try await server.write(Sum.Add(), key: "k")
       let applier = server.forwarding.applier
-      let keys = try await server.node.read { _ in applier.state.keys }
-      #expect(try await server.node.read { _ in keys.record(of: "k", at: .epoch) != nil })
+      let keys = try await server.node.inspect { _ in applier.state.keys }
+      #expect(try await server.node.inspect { _ in keys.record(of: "k", at: .epoch) != nil })
       if way == "table" { _ = keys.record(of: "k", at: .epoch) }
       if way == "state" { _ = applier.coordination }
     }

@@ -109,29 +109,33 @@ struct ManyGroupClientsTests {
   ///
   /// A group's total becomes its position in `groups`; only the first round changes it.
   ///
-  /// - Returns: The count, and whether a call was so slow that an attempt may have timed out.
+  /// - Returns: The count, and whether a call was so slow that it may have needed its own connection.
   private static func round(over groups: [String], at address: String, isFirst: Bool) async throws
     -> (connectionCount: Int, hasStalled: Bool)
   {
     let others: Set<Substring> = try Self.connections(to: address)
     let hosts = try RaftClient<Ledger>([address])
     let clients: [RaftClient<Ledger>] = groups.map(hosts.group)
-    let longest: Guarded<Duration> = Guarded(.zero)
+    let longest: Guarded<(call: Duration, query: Duration)> = Guarded((.zero, .zero))
     await Array(clients.indices).forEach(atOnce: 32) { number in
       let start: ContinuousClock.Instant = .now
       await #expect(throws: Never.self) {
         let write = Ledger.Add(amount: isFirst ? number : 0)
         try await clients[number].write(write, within: Self.limit)
+        let written: ContinuousClock.Instant = .now
         #expect(try await clients[number].read(Ledger.Total(), within: Self.limit) == number)
+        longest.withLock { $0.query = max($0.query, .now - written) }
       }
-      longest.withLock { $0 = max($0, .now - start) }
+      longest.withLock { $0.call = max($0.call, .now - start) }
     }
     // The tests that run beside this one have transports too.
     #expect((2..<250).contains(try Self.transportThreadCount()))
     let count: Int = try Self.connections(to: address).subtracting(others).count
     await hosts.close()
-    // A server gives up after three quarters of an attempt's time.
-    return (count, longest.withLock { $0 } >= ClientRouter.firstLimit * 0.75)
+    // A server gives up after three quarters of an attempt's time. It holds the result of a query that
+    // outlasts its time slice, and the client fetches that on a connection of its own.
+    let (call, query) = longest.withLock { $0 }
+    return (count, call >= ClientRouter.firstLimit * 0.75 || query >= QueryBatch.timeSlice)
   }
 
   @Test(

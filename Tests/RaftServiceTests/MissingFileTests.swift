@@ -98,7 +98,7 @@ struct MissingFileTests {
       #expect(try await hosts[1].readiness.description.contains(path))
       #expect(try await hosts.write(1, to: "a", at: 2) == 1)
       try hosts.disk(1).rename(path + "-elsewhere", to: path)
-      try await hosts.wait { (try? await replica.node.read { $0.numbers }) == [1] }
+      try await hosts.wait { (try? await replica.node.inspect { $0.numbers }) == [1] }
     }
   }
 

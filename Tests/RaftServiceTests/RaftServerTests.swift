@@ -55,7 +55,7 @@ struct RaftServerTests {
       try await Self.with(second) { node in
         try await node.wait(for: .servingLeader, within: Self.limit)
         #expect(try await node.write([2]) == 2)
-        #expect(try await node.read { $0.bytes } == [1, 2])
+        #expect(try await node.read(.local) { $0.bytes } == [1, 2])
       }
     }
   }

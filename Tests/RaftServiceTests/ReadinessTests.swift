@@ -150,7 +150,7 @@ struct ReadinessTests {
     try await host.waitUntilReady()
     for name in Self.names {
       let node = try await host.group(name, within: .zero).node
-      #expect(try await node.read { $0.numbers } == numbers)
+      #expect(try await node.read(.local) { $0.numbers } == numbers)
       #expect(node.voterIDs.contains(node.id))
     }
   }

@@ -33,7 +33,7 @@ struct RepairTests {
   @Test("One intact copy of each entry is enough, and the repair is durable")
   func oneCopy() async throws {
     try await Self.run { cluster in
-      for id in 1...3 { try await cluster.stop(id) }
+      for id in cluster.ids { try await cluster.stopWithoutSnapshot(id) }
       for id in 1...3 {
         for line in Self.lines where line != Self.lines[id - 1] {
           try cluster.corrupt(line, at: id)
@@ -55,7 +55,7 @@ struct RepairTests {
   func noCopy() async throws {
     try await Self.run { cluster in
       let entry = try #require(cluster[1].node.metrics.lastLogID)
-      for id in 1...3 { try await cluster.stop(id) }
+      for id in cluster.ids { try await cluster.stopWithoutSnapshot(id) }
       let intact = try cluster.disk(3).copy()
       for id in 1...3 { try cluster.corrupt(Self.lines[2], at: id) }
       for id in 1...3 { try await cluster.start(id) }
@@ -90,8 +90,8 @@ struct RepairTests {
       try await cluster.stop(3)
       if !isCommitted { try await cluster.stop(2) }
       _ = try? await cluster[1].write("last line", within: .milliseconds(300))
-      if isCommitted { try await cluster.stop(2) }
-      try await cluster.stop(1)
+      if isCommitted { try await cluster.stopWithoutSnapshot(2) }
+      try await cluster.stopWithoutSnapshot(1)
       try cluster.corrupt("last line", at: 1)
       for id in [1, 3] { try await cluster.start(id) }
       try await cluster.expect(1, waitsFor: "node 3 does not have it")
@@ -109,7 +109,7 @@ struct RepairTests {
       for id in directory == "log" ? 3...3 : 1...3 {
         try await cluster.snapshot(at: id, purging: true)
       }
-      for id in 1...3 { try await cluster.stop(id) }
+      for id in cluster.ids { try await cluster.stopWithoutSnapshot(id) }
       for id in 1...2 { try cluster.corrupt(Self.lines[1], at: id, in: directory) }
       for id in 1...3 { try await cluster.start(id) }
       try await cluster.expect(Self.lines)
@@ -134,7 +134,7 @@ struct RepairTests {
   func whileRunning(directory: String) async throws {
     try await Self.run { cluster in
       // After a restart, no entry is in memory.
-      try await cluster.stop(1)
+      try await cluster.stopWithoutSnapshot(1)
       try await cluster.restart(1)
       try await cluster[1].transferLeadership(to: 1)
       if directory == "snapshots" { try await cluster.snapshot(at: 1, purging: true) }
@@ -167,7 +167,7 @@ struct RepairTests {
       for name in ["a", "b"] { try await hosts[1].createGroup(name) }
       try await hosts.write(1, to: "a", at: 1, key: "to be corrupted")
       for id in 1...3 { _ = try await hosts.read("a", at: id) }
-      for id in 1...3 { try await hosts.stop(id) }
+      for id in hosts.ids { try await hosts.stopWithoutSnapshot(id) }
       for id in 2...3 { try hosts.corrupt("to be corrupted", at: id) }
       for id in 2...3 { try await hosts.start(id) }
       try await hosts.write(2, to: "b", at: 3)

@@ -1,4 +1,5 @@
 import RaftCluster
+import RaftConcurrency
 import RaftFileStore
 import RaftFiles
 import RaftStoreTesting
@@ -34,6 +35,9 @@ extension RaftServer<Sum> {
     try await self.node.withStateMachine { $0.total += amount }
   }
 
+  /// Keeps the replica from supplying its state, until it restarts.
+  fileprivate func withholdState() { self.node.core.worker.repairer.withLock { $0 = nil } }
+
   fileprivate func expectNoService(_ kind: ReplicaProblem.Kind, backingUpIn directory: String)
     async throws
   {
@@ -57,12 +61,14 @@ extension RaftServer<Sum> {
 struct ReplicaProblemTests {
   private typealias Cluster = TestCluster<RaftServer<Sum>>
 
-  private static func diverge(_ id: NodeID, in cluster: Cluster) async throws {
+  /// Gives the follower 1 another state, which it cannot replace until a peer restarts.
+  private static func diverge(in cluster: Cluster) async throws {
     cluster.allowMistakes()
-    try await cluster[id].spoil()
-    // The spoiled replica fails its own writes as soon as it notices, which can be before it responds.
-    try await cluster[id == 1 ? NodeID(2) : NodeID(1)].write(Raise())
-    try await cluster.wait { try cluster[id].problemKinds == [.diverged] }
+    try await cluster[1].transferLeadership(to: 2)
+    for id in 2...3 { try cluster[id].withholdState() }
+    try await cluster[1].spoil()
+    try await cluster[2].write(Raise())
+    try await cluster.wait { try cluster[1].problemKinds == [.diverged] }
   }
 
   /// Starts a subscriber and an observer; the tasks return the messages with which they end.
@@ -82,12 +88,11 @@ struct ReplicaProblemTests {
     return tasks
   }
 
-  @Test("A replica that a majority contradicts only stores and votes", arguments: [true, false])
-  func diverged(isLeader: Bool) async throws {
+  @Test("A replica that contradicts its log only stores and votes, until a peer supplies the state")
+  func diverged() async throws {
     try await TestCluster.run(Sum()) { cluster in
-      try await cluster[1].transferLeadership(to: isLeader ? 1 : 2)
       let listeners = try await Self.listen(at: cluster[1], in: cluster)
-      try await Self.diverge(1, in: cluster)
+      try await Self.diverge(in: cluster)
       try await cluster[1].expectNoService(.diverged, backingUpIn: cluster.directory)
       for task in listeners {
         #expect(try await cluster.wait(for: task)?.contains("differs") == true)
@@ -98,98 +103,65 @@ struct ReplicaProblemTests {
       try await cluster.stop(2)
       #expect(try await cluster[3].write(Raise()) == 3)
       try await cluster.start(2)
-      try await cluster.empty(1)
+      try await cluster.wait { try cluster[1].problemKinds.isEmpty }
       #expect(try await cluster[1].read { $0.total } == 3)
     }
   }
 
-  @Test(
-    "A divergence outlasts a crash, until a majority confirms the state", arguments: [true, false])
-  func divergedAfterCrash(isInSnapshot: Bool) async throws {
+  @Test("A divergence outlasts a crash if the snapshot has it")
+  func divergedAfterCrash() async throws {
     try await TestCluster.run(Sum()) { cluster in
-      try await Self.diverge(1, in: cluster)
-      if isInSnapshot { try cluster[1].node.triggers.buildSnapshot() }
+      try await Self.diverge(in: cluster)
+      // A snapshot can begin between the request for a digest and the digest, and so before the difference is known.
+      let core: RaftCore = try cluster[1].node.core
+      _ = try await cluster.wait(
+        for: cluster.task {
+          let snapshot = try await core.frozenSnapshot()
+          let (reader, writer) = (
+            snapshot.read(), try await core.snapshotStore.begin(snapshot.meta)
+          )
+          while let piece = try await reader.next() { try await writer.write(piece) }
+          return try await writer.commit()
+        })
       try await cluster.advance(by: .seconds(1))
       for id: NodeID in [1, 2, 3] { try await cluster.crash(id) }
       try await cluster.start(1).expectNoService(.diverged, backingUpIn: cluster.directory)
       for id in 2...3 { try await cluster.start(id) }
-      try await cluster[2].write(Raise())
-      for _ in 0..<12 { try await cluster.advance(by: .seconds(1)) }
-      #expect(try cluster[1].problemKinds == (isInSnapshot ? [.diverged] : []))
-      #expect(try cluster.disk(1).lacks("/data/PROBLEMS") != isInSnapshot)
-      try await cluster.empty(1)
+      try await cluster.wait {
+        try cluster[1].problemKinds.isEmpty && cluster.disk(1).lacks("/data/PROBLEMS")
+      }
+      #expect(try await cluster[1].read { $0.total } == 1)
+    }
+  }
+
+  @Test("A divergence that only the memory had ends with a restart")
+  func divergedInMemory() async throws {
+    try await TestCluster.run(Sum()) { cluster in
+      try await Self.diverge(in: cluster)
+      try await cluster.stop(1)
+      try await cluster.start(1).waitUntilReady()
+      #expect(try await cluster[1].read { $0.total } == 1)
+      try await cluster.wait { try cluster.disk(1).lacks("/data/PROBLEMS") }
     }
   }
 
   @Test("A diverged replica that must lead gives its state to no other one")
   func noSnapshot() async throws {
     try await TestCluster.run(Sum()) { cluster in
-      try await Self.diverge(1, in: cluster)
+      try await Self.diverge(in: cluster)
       try await cluster.stop(3)
       for _ in 0..<5 { try await cluster[2].write(Raise()) }
       try await cluster.advance(by: .seconds(1))
       let node = try cluster[1].node
       node.triggers.buildSnapshot()
-      try await cluster.wait { node.metrics.snapshot != nil }
-      node.core.post(.input(.purgeRequested(through: node.metrics.snapshot.nextIndex)))
       try await cluster.crash(NodeID(2))
       try await cluster.start(3)
       try await cluster.wait { node.isLeader }
-      await #expect(throws: ClusterError.self) { try await cluster[3].read { $0.total } }
-      try await cluster.start(2)
+      // The other one applies the log itself, and then supplies its state.
       #expect(try await cluster[3].read(within: .seconds(40)) { $0.total } == 6)
-      try await cluster.empty(1)
+      try await cluster.wait { node.problems.isEmpty }
+      #expect(try await cluster[1].read { $0.total } == 6)
     }
-  }
-
-  @Test("Neither states that all differ nor a false suspicion take a replica out of service")
-  func falseAlarms() async throws {
-    try await TestCluster.run(Sum()) { cluster in
-      let node = try cluster[1].node
-      try await cluster[1].write(Raise())
-      try await cluster.advance(by: .seconds(3))
-      _ = try await node.respond(
-        toAudit: [UInt8](message: StateAudit(cluster: node.metrics.cluster, suspects: [1, 2, 3])))
-      cluster.allowMistakes()
-      for id in 2...3 { try await cluster[id].spoil(by: id) }
-      for _ in 0..<5 {
-        try await cluster[1].write(Raise())
-        try await cluster.advance(by: .seconds(2))
-      }
-      #expect(cluster.count(ofMessage: "replica diverged") > 0)
-      for id in 1...3 { #expect(try await cluster[id].readiness.passes) }
-      try await cluster.abandon()
-    }
-  }
-
-  @Test("Only a majority of all voters that are in service contradicts a replica")
-  func verdicts() throws {
-    let membership = try Membership(
-      voters: (1...5).map { Member(id: NodeID($0), address: "a:\($0)") })
-    func isOutvoted(by digests: [UInt64], diverged: NodeID? = nil) -> Bool? {
-      let others = zip([2, 3, 4, 5] as [NodeID], digests).map {
-        StateAudit.Report(node: $0, digests: [8: $1], isDiverged: $0 == diverged)
-      }
-      return StateAudit.verdict(
-        on: .init(node: 1, digests: [8: 0, 9: 0]), by: others, in: membership
-      )
-      .map { $0.divergence != nil }
-    }
-    #expect(isOutvoted(by: [7, 7]) == nil && isOutvoted(by: [7, 7, 0, 6]) == nil)
-    #expect(isOutvoted(by: [7, 7, 7]) == true && isOutvoted(by: [7, 7, 7], diverged: 2) == nil)
-    #expect(isOutvoted(by: [7, 7, 0, 0], diverged: 4) == false)
-  }
-
-  @Test("Witnesses do not count among the voters that must agree")
-  func verdictWithWitnesses() throws {
-    let membership = try Membership(
-      voters: (1...5).map {
-        Member(id: NodeID($0), address: "a:\($0)", role: $0 > 3 ? .witness : .replica)
-      })
-    let own = StateAudit.Report(node: 1, digests: [8: 0])
-    let others = [2, 3].map { StateAudit.Report(node: $0, digests: [8: 7]) }
-    #expect(StateAudit.verdict(on: own, by: others, in: membership)?.divergence != nil)
-    #expect(StateAudit.verdict(on: own, by: [others[0]], in: membership) == nil)
   }
 
   @Test("An idle group stops reporting a full disk when space is freed")
@@ -216,32 +188,26 @@ struct ReplicaProblemTests {
     }
   }
 
-  @Test(
-    "A diverged replica makes its host unready, spares its other groups, and is replaced by two moves"
-  )
+  @Test("A diverged replica makes its host unready, and spares its other groups")
   func divergedInGroup() async throws {
     try await TestCluster.runHosts { _ in
       Sum()
     } body: { hosts in
       for name in ["a", "b"] { try await hosts[1].createGroup(name) }
-      try await hosts[1].group("a").write(Raise())
+      try await hosts[2].group("a").transferLeadership(to: 2)
       hosts.allowMistakes()
+      for id in 2...3 { try await hosts[id].group("a").withholdState() }
       try await hosts[1].group("a").spoil()
-      for _ in 0..<2 {
-        try await hosts.advance(by: .seconds(70))
-        try await hosts[2].group("a").write(Raise())
-      }
+      try await hosts[2].group("a").write(Raise())
       try await hosts.wait { try await hosts[1].readiness.description.contains("differs") }
-      try await hosts.stop(1)
-      let replica = try await hosts.start(1).group("a")
-      try await hosts.wait { replica.node.identity != nil }
-      try await replica.expectNoService(.diverged, backingUpIn: hosts.directory)
+      try await hosts[1].group("a").expectNoService(.diverged, backingUpIn: hosts.directory)
       #expect(try await hosts[1].group("b").write(Raise()) == 1)
       #expect(try await hosts[1].status.groups.first?.problem?.contains("differs") == true)
       #expect(try await hosts[1].prometheusText.contains("groups_problems{kind=\"diverged\"} 1\n"))
-      try await hosts[2].moveGroup("a", to: [2, 3])
-      try await hosts[2].moveGroup("a", to: [1, 2, 3])
-      #expect(try await hosts[1].group("a").read { $0.total } == 3)
+      try await hosts.stop(3)
+      try await hosts.start(3)
+      try await hosts.wait { try await hosts[1].readiness.passes }
+      #expect(try await hosts[1].group("a").read { $0.total } == 1)
     }
   }
 

@@ -34,7 +34,7 @@ struct ServiceFormatTests {
   }
 
   @Test(
-    "Eleven values of the byte after the mark are envelopes, and each is written as it was read")
+    "Twelve values of the byte after the mark are envelopes, and each is written as it was read")
   func forms() throws {
     let (key, limit) = ("01000000 6b 0300000000000000 0400000000000000", "05000000")
     let (fence, stamp) = ("01000000 6c 0500000000000000", "0700000000000000 0200000000000000")
@@ -42,7 +42,7 @@ struct ServiceFormatTests {
       "01 bf6572656e6577bf646e616d65616c65636c61696d09656c656173659f001b0de0b6b3a7640000ffffff"
     let bodies: [UInt8: String] = [
       0: "", 1: key, 2: fence, 3: key + fence, 4: renewal, 9: key + limit, 11: key + limit + fence,
-      12: renewal, 32: stamp, 64: stamp + "00", 128: "02" + stamp,
+      12: renewal, 32: stamp, 33: "", 64: stamp + "00", 128: "02" + stamp,
     ]
     for form in UInt8.min...UInt8.max {
       for body in bodies[form].map({ [$0] }) ?? Array(bodies.values) {
@@ -68,6 +68,31 @@ struct ServiceFormatTests {
     envelope.write(to: &writer)
     #expect(writer.bytes == golden)
     #expect(try WriteEnvelope(from: &reader) == envelope)
+  }
+
+  @Test("The entries of a comparison and the notice of an undo have the bytes of version 1")
+  func comparison() throws {
+    let digest = LoggedDigest(
+      index: 3, value: 4, build: 5, coverage: StateCoverage(keys: [7, 6], unorderedArrays: 8))
+    let writer: String = "0000000000000000 0000000000000000"
+    let cases: [(body: WriteEnvelope.Body, hex: String)] = [
+      (.undoNotice, "21 \(writer)"),
+      (.comparison(.request), "20 \(writer) ffffffffffffffff 0100000000000000"),
+      (
+        .comparison(.digest(digest)),
+        """
+        20 \(writer) ffffffffffffffff 0200000000000000 0300000000000000 0400000000000000 0500000000000000
+        01 0800000000000000 0200 06000000 07000000
+        """
+      ),
+    ]
+    for (body, hex) in cases {
+      let golden = [UInt8](hex: "f69d454e564c50c1 " + hex)
+      var (writer, reader) = (PayloadWriter(), PayloadReader(golden))
+      WriteEnvelope(body).write(to: &writer)
+      #expect(writer.bytes == golden)
+      #expect(try WriteEnvelope(from: &reader) == WriteEnvelope(body))
+    }
   }
 
   @Test("An entry with a change has the bytes of version 1")

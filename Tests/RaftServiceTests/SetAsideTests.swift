@@ -157,7 +157,7 @@ struct SetAsideTests {
     try await hosts[1].createGroup("a")
     try await hosts.write(1, to: "a", at: 1)
     try await hosts.write(2, to: "a", at: 1, key: "to be corrupted")
-    try await hosts.stop(1)
+    try await hosts.stopWithoutSnapshot(1)
     try hosts.disk(1).removeAll(path)
     try hosts.disk(1).renameDirectory(path + ".old", to: path)
   }

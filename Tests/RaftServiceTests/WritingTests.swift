@@ -187,6 +187,7 @@ struct WritingTests {
           holders.withLock { $0.append(server.node.id) }
           _ = await Promise<Void>().value()
           steps.withLock { $0.append("job ended") }
+          throw CancellationError()
         }
       }
       async let held: Void = job(on: first)

@@ -152,6 +152,16 @@ struct FaultRunTests {
   }
 }
 
+@Suite("The episode of a careless application", .timeLimit(.minutes(30)))
+struct CarelessEpisodeTests {
+  @Test(
+    "Throws, chance and changed builds leave the history as it is",
+    arguments: 1...UInt64(TestDepth.count(12, sample: 2)))
+  func history(seed: UInt64) async throws {
+    try await CarelessCluster.run(of: FaultRun(seed: seed))
+  }
+}
+
 @Suite("The episodes of a fault run on the real clock", .realTime, .timeLimit(.minutes(5)))
 struct SoloEpisodeTests {
   @Test(

@@ -46,6 +46,7 @@ struct ClockJumpTests {
       func apply(to database: SQLiteDatabase, in step: Step<Table>) -> Timestamp { step.now }
     }
 
+    static let migrations: SQLiteMigrations = []
     static let operations: Operations<Table> = ["look": Look.self]
   }
 

@@ -29,7 +29,7 @@ import Testing
       try await cluster.isolate(id)
       if crashes { try await cluster.crash(id) } else { try await cluster.stop(id) }
       try await cluster.restart(id)
-      #expect(try await cluster[id].node.read { $0.count } == (crashes ? 1 : 11))
+      #expect(try await cluster[id].node.read(.local) { $0.count } == (crashes ? 1 : 11))
     }
   }
 
@@ -70,7 +70,7 @@ import Testing
       try await cluster.empty(id)
       #expect(try await incarnation() != former)
       #expect(try await cluster.add() == 4)
-      for id in [id, 4] { #expect(try await cluster[id].node.read { $0.count } == 5) }
+      for id in [id, 4] { #expect(try await cluster[id].node.read(.local) { $0.count } == 5) }
       #expect(
         try await cluster.leader.node.metrics.effectiveMembership.membership?.voters.count == 4)
     }
@@ -82,9 +82,9 @@ import Testing
       #expect(try await cluster.id(of: .leader) != id)
       try await cluster.follower.write(1)
       try await cluster.advance(by: .seconds(3600))
-      #expect(try await cluster[id].node.read { $0.count } == 0)
+      #expect(try await cluster[id].node.read(.local) { $0.count } == 0)
       try await cluster.heal()
-      #expect(try await cluster[id].node.read { $0.count } == 1)
+      #expect(try await cluster[id].node.read(.local) { $0.count } == 1)
     }
   }
 

@@ -14,7 +14,7 @@ import Testing
       try await cluster.crash(cluster.leader(of: "a").member.id)
       try await cluster.advance(by: .seconds(3600))
       for name in ["a", "b"] {
-        let rings = try await cluster.follower(of: name).node.read { $0.rings }
+        let rings = try await cluster.follower(of: name).node.read(.local) { $0.rings }
         #expect(rings == [Alarms.Ring(name: name, time: due)])
       }
     }

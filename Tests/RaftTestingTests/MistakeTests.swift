@@ -50,7 +50,7 @@ struct MistakeTests {
 
   @Test(arguments: [
     (Act.Kind.event, "asks for other"), (.effect, "asks for other"), (.timer, "asks for other"),
-    (.unsaved, "state.unsaved has another value"), (.changeAndThrow, "Act has changed the state"),
+    (.unsaved, "\"unsaved\" of Club would be lost"),
     (.endless, "timers have set each other"),
   ])
   private func finds(kind: Act.Kind, reason: String) async {
@@ -58,7 +58,7 @@ struct MistakeTests {
     #expect(text.contains(reason), "\(text)")
   }
 
-  @Test(arguments: [Act.Kind.none, .onlyThrow])
+  @Test(arguments: [Act.Kind.none, .onlyThrow, .changeAndThrow])
   private func passes(kind: Act.Kind) async throws { try await Self.run(kind) }
 
   @Test func endsAWaitForATask() async {

@@ -57,6 +57,7 @@ private enum Rows: SQLiteApplication {
     }
   }
 
+  static let migrations: SQLiteMigrations = []
   static let operations: Operations<Rows> = ["add": Add.self, "count": Count.self]
 }
 #endif

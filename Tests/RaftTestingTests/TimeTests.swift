@@ -26,7 +26,7 @@ import Testing
       expected.insert(Alarms.Ring(name: "b", time: start + .milliseconds(90_007)), at: 1)
       #expect(cluster.now == start + .seconds(600))
       for id in cluster.ids {
-        #expect(try await cluster[id].node.read { $0.rings } == expected)
+        #expect(try await cluster[id].node.read(.local) { $0.rings } == expected)
         #expect(try cluster[id].node.metrics.term == term)
       }
       #expect(cluster.logRecords.filter { $0.level >= .warning } == [])
@@ -155,6 +155,7 @@ import Testing
         try await server.runOnOneServer("job") { _ in
           holders.withLock { $0.append(server.member.id) }
           _ = await Promise<Void>().value()
+          throw CancellationError()
         }
       },
       body: { cluster in

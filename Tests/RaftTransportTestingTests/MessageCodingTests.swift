@@ -45,6 +45,57 @@ struct MessageCodingTests {
     }
   }
 
+  /// A key with another text.
+  private struct ConvertedKey: CodingKey {
+    let stringValue: String
+    var intValue: Int? { nil }
+
+    init(stringValue: String) { self.stringValue = stringValue }
+    init?(intValue: Int) { nil }
+  }
+
+  enum Coder: CaseIterable {
+    case snakeCase, snakeCaseOnlyWritten, upperCase, positional
+
+    /// The value after this coder has written and read it.
+    func copy<Value: Codable>(of value: Value) throws -> Value {
+      let (encoder, decoder) = (JSONEncoder(), JSONDecoder())
+      switch self {
+      case .snakeCase:
+        encoder.keyEncodingStrategy = .convertToSnakeCase
+        decoder.keyDecodingStrategy = .convertFromSnakeCase
+      case .snakeCaseOnlyWritten:
+        encoder.keyEncodingStrategy = .convertToSnakeCase
+      case .upperCase:
+        encoder.keyEncodingStrategy = .custom { path in
+          ConvertedKey(stringValue: path[path.count - 1].stringValue.uppercased())
+        }
+      case .positional:
+        return try PositionalCoder.copy(of: value)
+      }
+      return try decoder.decode(Value.self, from: encoder.encode(value))
+    }
+  }
+
+  @Test(
+    "A coder that converts keys, or stores none, carries each message unchanged",
+    arguments: Coder.allCases)
+  func otherCoders(_ coder: Coder) throws {
+    var requests: [TransportRequest] = try Self.lines(of: "requests-1.jsonl").map { line in
+      try Self.decode(line.replacing(#""metadata":{}"#, with: #""metadata":{"a_b":"1","aID":"2"}"#))
+    }
+    var responses: [TransportResponse] = try Self.lines(of: "responses-1.jsonl").map { line in
+      try Self.decode(line)
+    }
+    var random = RandomVocabulary(seed: 7)
+    for _ in 0..<25 {
+      requests += random.transportRequests()
+      responses += random.transportResponses()
+    }
+    #expect(try requests.allSatisfy { try $0.isSame(as: coder.copy(of: $0)) })
+    #expect(try responses.allSatisfy { try $0 == coder.copy(of: $0) })
+  }
+
   // MARK: The released form
 
   private static let fixture: String = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
@@ -127,6 +178,7 @@ struct MessageCodingTests {
       (#""content":"AQID""#, #""content":"""#, "0 bytes at 2 of 5"),
       (#"["1","2","3"]"#, #"["1","2","9"]"#, "9"),
       (#""membershipLogID""#, #""other""#, "lacks the position"),
+      (#""membership":"#, #""other":"#, "lacks the membership"),
       (#""form":"data""#, #""form":"zip""#, "not the form of a snapshot"),
       (#""forGrowth":"1099511627776""#, #""forGrowth":"9223372036854775808""#, "below 2^63"),
       (#""kind":"conflict""#, #""kind":"maybe""#, "is unknown"),

@@ -93,6 +93,7 @@ extension Deployment {
           isHeld.withLock { $0 = true }
           _ = await Promise<Void>().value()
           isLost.withLock { $0 = true }
+          throw CancellationError()
         }
       }
       try await self.wait { isHeld.withLock { $0 } ? nil : "lock stuck: nobody gets it" }

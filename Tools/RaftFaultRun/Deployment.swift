@@ -82,7 +82,9 @@ final class Deployment<Server: DeployedServer> {
         }
         let logger = NodeLogger { record in
           // A replica keeps only its first mistake, which may be an expected one.
-          if record.message == "command is incomplete" { loads[0].fail("mistake: \(record)") }
+          if ["command is incomplete", "command was undone"].contains(record.message) {
+            loads[0].fail("mistake: \(record)")
+          }
           guard showsLogs else { return }
           report("  \(record.message)" + record.fields.map { " \($0)=\($1)" }.sorted().joined())
         }

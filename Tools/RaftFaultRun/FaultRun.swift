@@ -133,6 +133,10 @@ package struct FaultRun: Sendable, CustomStringConvertible {
         let logger = NodeLogger { if showsLogs { report("  \($0)") } }
         try await SoloServer<Machine>.run(episode, of: self, logger: logger)
       }
+      if self.episodes.contains(.carelessness) {
+        report("episode \(Episode.carelessness), on a cluster of its own")
+        try await CarelessCluster.run(of: self)
+      }
       if self.uses(.hosts) {
         try await Deployment<RaftHost<Machine>>.run(self, showsLogs, report)
       } else {

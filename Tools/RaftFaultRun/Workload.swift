@@ -359,6 +359,8 @@ final class Workload<Machine: JournalMachine>: Sendable {
       }
       self.state.withLock { $0.holders[lock.token] = nil }
       Task(executorPreference: clock.taskExecutor) { await write(after: .seconds(3)) }
+      // A transient error passes the job to the next server.
+      throw ClusterError(.unavailable, "the turn of this server is over")
     }
   }
 }

@@ -32,8 +32,6 @@ final class DeferredParts {
   /// Whether the item is a batch of a collection, and so is not deferred itself.
   let isBatch: Bool
   @exclusivity(unchecked) var all: [Part] = []
-  /// Whether an instance of a class was encoded.
-  @exclusivity(unchecked) private(set) var hasObjects = false
   /// How many bytes were taken back.
   @exclusivity(unchecked) private var removedBytes = 0
   /// The first types that were cast, since a cast costs as much as encoding a few values.
@@ -54,10 +52,9 @@ final class DeferredParts {
 
   func removeAll() { (self.all, self.removedBytes) = ([], 0) }
 
-  /// Notes the type of a value that is being encoded; returns it if that is a collection.
+  /// Returns the type of a value that is being encoded, if that is a collection.
   func collectionType(_ type: Any.Type) -> (any StreamedCollection.Type)? {
     for (known, collection) in self.types where known == type { return collection }
-    if type is AnyObject.Type { self.hasObjects = true }
     let collection = type as? any StreamedCollection.Type
     if self.types.count < 32 { self.types.append((type, collection)) }
     return collection

@@ -2,8 +2,10 @@
 struct HashingEncoder: Encoder {
   let hasher: StateHasher
   let frame: HashFrame
-  /// A hash of the keys from the value to this position in it.
-  let path: UInt64
+  /// A hash of the keys from the value to this position in it; `nil` if this part is left out.
+  let path: UInt64?
+  /// The same from the whole state on; see ``HashFrame/route``.
+  let route: UInt64
 
   var codingPath: [any CodingKey] { [] }
   var userInfo: [CodingUserInfoKey: Any] { [:] }
@@ -11,22 +13,40 @@ struct HashingEncoder: Encoder {
   func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
     // The case of an enumeration may be nothing but an empty container.
     self.add(1)
+    if self.path != nil {
+      self.hasher.note(KeyedType(value: self.frame.valueType, keys: type), at: self.route)
+    }
     return KeyedEncodingContainer(HashingMap(base: self))
   }
 
   func unkeyedContainer() -> any UnkeyedEncodingContainer {
     self.add(2)
-    return HashingList(base: Self(hasher: self.hasher, frame: self.frame, path: self.path &+ 1))
+    return HashingList(
+      base: Self(
+        hasher: self.hasher, frame: self.frame, path: self.path.map { $0 &+ 1 }, route: self.route))
   }
 
   func singleValueContainer() -> any SingleValueEncodingContainer { self }
 
   fileprivate func add(_ hash: UInt64) {
-    if hash != 0 { self.frame.sum &+= StateHasher.mix(self.path, hash) }
+    guard hash != 0, let path else { return }
+    // A wrapper of a single value is stored as that value, so a build can introduce one.
+    self.frame.sum &+= path == 0 ? hash : StateHasher.mix(path, hash)
+  }
+
+  /// The hash of a part at this position; 0 if it is `nil` or left out.
+  fileprivate func hash(_ value: some Encodable, named name: String? = nil) throws -> UInt64 {
+    self.path == nil
+      ? 0 : try self.hasher.hash(value, in: self.frame, named: name, route: self.route)
   }
 
   fileprivate func element(_ name: String) -> Self {
-    Self(hasher: self.hasher, frame: self.frame, path: self.hasher.path(to: name, after: self.path))
+    guard let path, let key = self.hasher.key(named: name, at: self.route) else {
+      return Self(hasher: self.hasher, frame: self.frame, path: nil, route: self.route)
+    }
+    return Self(
+      hasher: self.hasher, frame: self.frame, path: StateHasher.mix(path, key.hash),
+      route: key.route)
   }
 }
 
@@ -50,7 +70,7 @@ extension HashingEncoder: SingleValueEncodingContainer {
   func encode(_ value: UInt64) { self.add(StateHasher.hash(integer: value)) }
   func encode(_ value: UInt128) { self.add(StateHasher.hash(integer: value)) }
   func encode(_ value: some Encodable) throws {
-    self.add(try self.hasher.hash(value, in: self.frame, named: nil))
+    self.add(try self.hash(value))
   }
 }
 
@@ -83,7 +103,8 @@ private struct HashingMap<Key: CodingKey>: KeyedEncodingContainerProtocol {
   func encode(_ value: UInt128, forKey key: Key) { self.scalar(key).encode(value) }
   func encode(_ value: some Encodable, forKey key: Key) throws {
     let name = key.stringValue
-    self.base.element(name).add(try self.base.hasher.hash(value, in: self.base.frame, named: name))
+    let element: HashingEncoder = self.base.element(name)
+    element.add(try element.hash(value, named: name))
   }
   func nestedContainer<Nested: CodingKey>(
     keyedBy type: Nested.Type, forKey key: Key
@@ -113,7 +134,7 @@ private struct HashingList: UnkeyedEncodingContainer {
   mutating func encode(_ value: Int128) { self.next().encode(value) }
   mutating func encode(_ value: UInt128) { self.next().encode(value) }
   mutating func encode(_ value: some Encodable) throws {
-    let hash = try self.base.hasher.hash(value, in: self.base.frame, named: nil)
+    let hash = try self.base.hash(value)
     self.next().add(hash == 0 ? 5 : hash)
   }
   mutating func nestedContainer<Nested: CodingKey>(

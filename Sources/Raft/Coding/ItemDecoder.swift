@@ -210,7 +210,10 @@ private final class MapDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
       self.items.find($0, from: self.last, upTo: .max)
         ?? self.items.find($0, from: self.first, upTo: self.last)
     }
-    guard let found else { return nil }
+    guard let found else {
+      self.items.newFields?.noteAbsent(key, in: self.codingPath)
+      return nil
+    }
     self.last = found.key
     self.items.enter(keyAt: found.key, ofMapAt: self.depth)
     return ItemDecoder(items: self.items, position: found.value, depth: self.depth + 1)

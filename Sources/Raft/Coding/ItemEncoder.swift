@@ -31,7 +31,6 @@ struct ItemEncoder: Encoder {
   }
 
   private func wide(_ number: some FixedWidthInteger) throws {
-    self.items.hasNewForms = true
     try self.write {
       $0.append(number < 0 ? ItemLayout.wideNegative : ItemLayout.wideNatural)
       $0.append(ItemLayout.byteString | 16, bits: number < 0 ? ~number : number)
@@ -39,7 +38,6 @@ struct ItemEncoder: Encoder {
   }
 
   private func byteString(_ bytes: some Collection<UInt8>, isData: Bool) throws {
-    if isData { self.items.hasNewForms = true }
     try self.write {
       if isData { $0.appendHead(ItemLayout.tag, ItemLayout.dataTag) }
       $0.appendHead(ItemLayout.byteString, UInt64(bytes.count))
@@ -103,6 +101,13 @@ extension ItemEncoder: SingleValueEncodingContainer {
       return try self.byteString(bytes, isData: true)
     }
     try self.items.check()
+    guard self.items.checksFields else { return try self.composite(value) }
+    try self.items.checkingFields(of: value, at: self.reference) { try self.composite(value) }
+  }
+
+  /// Encodes a value by its own `encode(to:)`, or as a collection that may be deferred.
+  @inline(__always)
+  private func composite<Value: Encodable>(_ value: Value) throws {
     // A set and a dictionary are one reference, which is cheaper to test than a conformance.
     if self.items.isCanonical, MemoryLayout<Value>.size == MemoryLayout<Int>.size,
       let type = Value.self as? any UnorderedCollection.Type
@@ -130,7 +135,21 @@ private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
   var codingPath: [any CodingKey] { self.items.path(to: self.reference) }
 
   @inline(__always)
-  private func element(_ key: some CodingKey, continues: Bool = false) -> ItemEncoder {
+  private func element(_ key: Key) -> ItemEncoder {
+    self.note(key)
+    return self.element(named: key)
+  }
+
+  @inline(__always)
+  private func note(_ key: Key) { if self.items.checksFields { self.items.keys.note(key) } }
+
+  private func nested(_ key: Key) -> ItemEncoder {
+    if self.items.checksFields { self.items.keys.note(container: key) }
+    return self.element(named: key, continues: true)
+  }
+
+  @inline(__always)
+  private func element(named key: some CodingKey, continues: Bool = false) -> ItemEncoder {
     let reference = self.items.element(
       of: self.reference, named: key.stringValue, continues: continues)
     return ItemEncoder(items: self.items, reference: reference)
@@ -157,8 +176,57 @@ private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
   func encode(_ value: some Encodable, forKey key: Key) throws {
     try self.items.encode(value, asElement: self.element(key).reference)
   }
+  // The defaults of these would hide the key of a `nil`.
+  func encodeIfPresent(_ value: Bool?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: String?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: Double?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: Float?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: Int?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: Int8?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: Int16?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: Int32?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: Int64?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: Int128?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: UInt?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: UInt8?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: UInt16?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: UInt32?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: UInt64?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
+  func encodeIfPresent(_ value: UInt128?, forKey key: Key) throws {
+    if let value { try self.encode(value, forKey: key) } else { self.note(key) }
+  }
   func encodeIfPresent<Value: Encodable>(_ value: Value?, forKey key: Key) throws {
-    guard let present = value else { return }
+    guard let present = value else { return self.note(key) }
     let reference = self.element(key).reference
     try self.items.encode(present, asElement: reference)
     self.items.noteNilLevel(of: value, at: reference)
@@ -166,13 +234,13 @@ private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
   func nestedContainer<Nested: CodingKey>(
     keyedBy type: Nested.Type, forKey key: Key
   ) -> KeyedEncodingContainer<Nested> {
-    self.element(key, continues: true).container(keyedBy: type)
+    self.nested(key).container(keyedBy: type)
   }
   func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer {
-    self.element(key, continues: true).unkeyedContainer()
+    self.nested(key).unkeyedContainer()
   }
-  func superEncoder() -> any Encoder { self.element(ItemKey.name("super")) }
-  func superEncoder(forKey key: Key) -> any Encoder { self.element(key) }
+  func superEncoder() -> any Encoder { self.element(named: ItemKey.name("super")) }
+  func superEncoder(forKey key: Key) -> any Encoder { self.element(named: key) }
 }
 
 /// The elements of an array.

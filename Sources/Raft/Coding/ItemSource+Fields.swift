@@ -44,7 +44,7 @@ extension ItemSource {
     guard !unread.isEmpty else { return }
     self.forEachField { unread[$0[$0.count - 1].path]?.count += 1 }
     var bytes: [UInt8] = []
-    _ = try ItemWriter.append(value, to: &bytes, parts: self.parts?.emptyCopy())
+    try ItemWriter.append(value, to: &bytes, parts: self.parts?.emptyCopy())
     let again = try ItemSource(bytes, bytes.indices)
     again.forEachField { unread[$0[$0.count - 1].path]?.count -= 1 }
     if comparingValues {

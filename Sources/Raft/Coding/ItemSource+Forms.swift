@@ -1,16 +1,11 @@
 extension ItemSource {
   /// The item as the releases 0.1.0 and 0.2.0 write it.
   ///
-  /// - Parameter depth: The number of containers around the item.
   /// - Throws: ``CodingFault`` if they cannot read such a value.
-  func releasedForm(depth: Int = 0) throws -> [UInt8] {
+  func releasedForm() throws -> [UInt8] {
     var item: [UInt8] = []
-    var depth = depth
-    func fault(_ what: String) -> CodingFault {
-      CodingFault(
-        "the cluster can still run an earlier version of the library, which cannot read \(what): "
-          + "upgrade all servers, and put version 2 of the state machine into force")
-    }
+    var depth = 0
+    func fault(_ what: String) -> CodingFault { CodingFault("release 0.2.0 has no \(what)") }
     try self.walk { step in
       guard case .value(let position, let key) = step else {
         item.append(ItemLayout.end)

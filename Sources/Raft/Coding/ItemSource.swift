@@ -24,7 +24,7 @@ final class ItemSource {
   @exclusivity(unchecked) private(set) var isExhausted = false
   /// The collections for which the bytes have placeholders.
   @exclusivity(unchecked) var parts: DeferredParts?
-  /// Set while the snapshot of a lower version is decoded.
+  /// Set while the snapshot of a build that may lack fields is decoded.
   @exclusivity(unchecked) var newFields: NewFields?
   /// How many bytes of a collection are decoded before their memory is freed; `nil` keeps it.
   @exclusivity(unchecked) var discardStep: Int?

@@ -59,8 +59,11 @@ final class ItemWriter {
   @exclusivity(unchecked) private(set) var fault: (any Error)?
   /// Objects that are being encoded at a great depth.
   var objects: Set<ObjectIdentifier> = []
-  /// Whether the released versions may be unable to read the item.
-  @exclusivity(unchecked) var hasNewForms = false
+  /// What the innermost `encode(to:)` has written so far.
+  @exclusivity(unchecked) var keys = EncodedKeys(slot: -1)
+  @exclusivity(unchecked) private var doubts = FieldDoubts()
+  /// Whether the keys of each value are held against its stored properties.
+  let checksFields: Bool
   /// Takes the long collections; `nil` if the whole value is written.
   let parts: DeferredParts?
   let isCanonical: Bool
@@ -68,16 +71,20 @@ final class ItemWriter {
   /// Keeps clients from choosing keys that collide in a table.
   private static let salt = UInt64(truncatingIfNeeded: 0.hashValue) | 1
 
-  /// Appends the item of a value, or nothing if it throws; returns ``hasNewForms``.
+  /// Appends the item of a value, or nothing if it throws.
+  ///
+  /// - Returns: The types that may have lost a field, if `checksFields` is set.
+  @discardableResult
   static func append(
     _ value: some Encodable, to bytes: inout [UInt8], depthMax: Int = .max,
-    isCanonical: Bool = false, parts: DeferredParts? = nil
-  ) throws -> Bool {
+    isCanonical: Bool = false, checksFields: Bool = false, parts: DeferredParts? = nil
+  ) throws -> FieldDoubts {
     let start = bytes.count
     return try CodingStack.run(CodingStack.writing) {
       parts?.removeAll()
       let items = ItemWriter(
-        start: start, depthMax: depthMax, isCanonical: isCanonical, parts: parts)
+        start: start, depthMax: depthMax, isCanonical: isCanonical, checksFields: checksFields,
+        parts: parts)
       swap(&items.bytes, &bytes)
       defer {
         swap(&items.bytes, &bytes)
@@ -91,11 +98,14 @@ final class ItemWriter {
         items.bytes.removeLast(items.bytes.count - start)
         throw items.fault ?? error
       }
-      return items.hasNewForms
+      return items.doubts
     }
   }
 
-  private init(start: Int, depthMax: Int, isCanonical: Bool, parts: DeferredParts?) {
+  private init(
+    start: Int, depthMax: Int, isCanonical: Bool, checksFields: Bool, parts: DeferredParts?
+  ) {
+    self.checksFields = checksFields
     self.parts = parts
     self.depthMax = depthMax
     self.isCanonical = isCanonical
@@ -199,7 +209,6 @@ final class ItemWriter {
   {
     guard self.move(to: reference) else { return .invalid }
     let depth = self.slots[reference.slot].depth + 1
-    if depth > ItemLayout.depthMax { self.hasNewForms = true }
     if depth > self.depthMax { self.fail("it is nested more than \(self.depthMax) levels deep") }
     let start = self.bytes.count
     var hash: UInt64 = 0
@@ -248,7 +257,24 @@ final class ItemWriter {
     else { return }
     guard level <= ItemLayout.nilLevelMax else { return self.fail("too many nested optionals") }
     self.bytes[self.bytes.count - 1] = ItemLayout.simple + UInt8(level)
-    self.hasNewForms = true
+  }
+
+  /// Runs the body, which encodes this value, and notes whether its keys leave a doubt.
+  @inline(__always)
+  func checkingFields<Value>(
+    of value: Value, at reference: SlotReference, _ body: () throws -> Void
+  )
+    rethrows
+  {
+    var outer = exchange(&self.keys, with: EncodedKeys(slot: reference.slot))
+    if outer.slot == reference.slot { outer.substitute = Value.self }
+    defer { self.keys = outer }
+    let doubtCount = self.doubts.count
+    try body()
+    guard self.exists(reference) else { return }
+    let coverage = self.keys.coverage(of: value, self.slots[reference.slot].content)
+    if case .complete = coverage, self.doubts.count == doubtCount { return }
+    self.doubts.note(type(of: value), coverage)
   }
 
   // MARK: Deferred collections

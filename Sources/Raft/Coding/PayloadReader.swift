@@ -134,9 +134,11 @@ public struct PayloadReader {
   }
 
   /// Decodes a value and discards it on the same stack, since releasing it recurses as well.
-  func check<Value: Decodable>(_ type: Value.Type) throws {
+  func check<Value: Decodable>(_ type: Value.Type, by body: (Value) throws -> Void = { _ in })
+    throws
+  {
     var reader = self
-    try CodingStack.run(CodingStack.writing) { _ = try reader.decodeOnThisStack(type) }
+    try CodingStack.run(CodingStack.writing) { try body(reader.decodeOnThisStack(type)) }
   }
 
   /// Reads a value; the reader stays before it if the stack is too small.

@@ -7,12 +7,20 @@ public struct PayloadWriter: Sendable {
   @usableFromInline var buffer: [UInt8] = []
   /// Why the last command cannot be encoded.
   @usableFromInline package var rejection: String?
-  /// Whether ``encode(_:)`` writes only what the releases 0.1.0 and 0.2.0 can read.
-  @usableFromInline package var writesLegacyEncoding = false
+  /// Whether ``encode(_:)`` gives the bytes of the releases 0.1.0 and 0.2.0, to compare them with a
+  /// stored fingerprint.
+  ///
+  /// That form loses information, so it is never stored.
+  @usableFromInline package var reproducesReleasedForm = false
   /// Whether ``encode(_:)`` sorts sets and dictionaries, so that equal values have equal bytes.
   @usableFromInline package var isCanonical = false
   /// Whether the caller decodes the whole command afterwards, so that its parts need no check.
   @usableFromInline package var defersReadBack = false
+  /// Whether a value is rejected if it would lose a stored property; by default, only that of a
+  /// command or a snapshot is.
+  @usableFromInline package var checksFields: Bool?
+  /// Whether a response is rejected too if it would lose a stored property, as one for a client is.
+  package var checksResponses = false
 
   /// All bytes so far.
   public var bytes: [UInt8] { self.buffer }
@@ -55,10 +63,19 @@ public struct PayloadWriter: Sendable {
 
   /// Adds a value in the library's layout for `Codable` types; see `docs/guide/state.md`.
   ///
-  /// A value that is also `Decodable` is read back. If that fails, or its `encode(to:)` throws, the
-  /// command is rejected with ``WriteError/notEncodable(_:)``, or the snapshot is abandoned.
+  /// A value that is also `Decodable` is read back. If that fails or loses a stored property, or
+  /// its `encode(to:)` throws, the command is rejected with ``WriteError/notEncodable(_:)``, or the
+  /// snapshot is abandoned.
   public mutating func encode(_ value: some Encodable) {
     self.appendAndReadBack(value)
+  }
+
+  /// Adds a response, which may lose a stored property unless ``checksResponses`` is set: its command
+  /// has taken effect already, and it must not prevent a snapshot.
+  package mutating func encode(response: some Encodable) {
+    let checksFields = exchange(&self.checksFields, with: self.checksResponses)
+    self.appendAndReadBack(response)
+    self.checksFields = checksFields
   }
 
   private mutating func appendAndReadBack<Value: Encodable>(_ value: Value) {
@@ -81,9 +98,10 @@ public struct PayloadWriter: Sendable {
     _ command: Machine.Command, of machine: Machine.Type, decodedFrom source: [UInt8]? = nil
   ) {
     let start = self.buffer.count
-    self.defersReadBack = true
+    let checksFields = self.checksFields
+    (self.defersReadBack, self.checksFields) = (true, checksFields ?? true)
     Machine.encode(command, into: &self)
-    self.defersReadBack = false
+    (self.defersReadBack, self.checksFields) = (false, checksFields)
     guard self.rejection == nil, source.map({ self.hasBytes($0, from: start) }) != true else {
       return
     }
@@ -104,20 +122,20 @@ public struct PayloadWriter: Sendable {
       }
   }
 
-  /// Adds a value without reading it back; `false` if it cannot be encoded.
+  /// Adds a value, and decodes it only if it may have lost a field; `false` if it is rejected.
   mutating func append<Value: Encodable>(_ value: Value, depthMax: Int = .max) -> Bool {
     let start = self.buffer.count
     // Most commands then need one allocation, instead of one for each doubling.
     if start == 0 { self.buffer.reserveCapacity(480) }
     self.buffer.append(ItemLayout.version)
     do {
-      let hasNewForms = try ItemWriter.append(
-        value, to: &self.buffer, depthMax: depthMax, isCanonical: self.isCanonical)
-      if hasNewForms,
-        self.writesLegacyEncoding || SnapshotEncoding.current.get()?.writesLegacyEncoding == true
-      {
-        try self.convertToReleasedForm(from: start)
+      let doubts = try ItemWriter.append(
+        value, to: &self.buffer, depthMax: depthMax, isCanonical: self.isCanonical,
+        checksFields: self.checksFields ?? (SnapshotEncoding.current.get() != nil))
+      if doubts.count > 0, let type = Value.self as? any Decodable.Type {
+        try self.compare(value, decodedAs: type, from: start, doubts)
       }
+      if self.reproducesReleasedForm { try self.convertToReleasedForm(from: start) }
       return true
     } catch EncodingError.invalidValue(_, let context) {
       // The error's own description has the whole value, however large and deep.
@@ -129,8 +147,26 @@ public struct PayloadWriter: Sendable {
     return false
   }
 
+  /// Throws if the last value, which begins at `start`, loses a field when it is decoded.
+  @inline(never)
+  private func compare(
+    _ value: Any, decodedAs type: (some Decodable).Type, from start: Int, _ doubts: FieldDoubts
+  ) throws {
+    let isOfSnapshot = SnapshotEncoding.current.get() != nil
+    do {
+      try PayloadReader(self.buffer, start..<self.buffer.count).check(type) { copy in
+        var comparison = FieldComparison(doubts, isOfSnapshot: isOfSnapshot)
+        try comparison.compare(value, with: copy)
+      }
+    } catch let loss as FieldComparison.Loss {
+      throw loss
+    } catch {
+      // Reading back reports why the value cannot be decoded.
+    }
+  }
+
   /// Converts the last value, which begins at `start`.
-  mutating func convertToReleasedForm(from start: Int) throws {
+  private mutating func convertToReleasedForm(from start: Int) throws {
     let range = (start + 1)..<self.buffer.count
     let item = try ItemSource(self.buffer, range).releasedForm()
     self.buffer.replaceSubrange(range, with: item)

@@ -6,20 +6,13 @@ import RaftConcurrency
 package final class SnapshotEncoding: Sendable {
   static let current = TaskLocal<SnapshotEncoding?>(wrappedValue: nil)
 
-  let writesLegacyEncoding: Bool
   let failure = Guarded<String?>(nil)
-
-  private init(writesLegacyEncoding: Bool) {
-    self.writesLegacyEncoding = writesLegacyEncoding
-  }
 
   /// Runs `freeze`, or `write(to:)` of its result.
   ///
   /// - Throws: What the body throws, or `EncodingError` if any writer failed to encode a value.
-  package static func checking<Value>(
-    writesLegacyEncoding: Bool = false, _ body: () async throws -> Value
-  ) async throws -> Value {
-    let encoding = SnapshotEncoding(writesLegacyEncoding: writesLegacyEncoding)
+  package static func checking<Value>(_ body: () async throws -> Value) async throws -> Value {
+    let encoding = SnapshotEncoding()
     let value = try await Self.current.withValue(encoding) { try await body() }
     if let failure = encoding.failure.withLock({ $0 }) { throw EncodingError.unwritable(failure) }
     return value

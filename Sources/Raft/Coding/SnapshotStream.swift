@@ -28,9 +28,12 @@ package struct SnapshotStream {
     async throws
   {
     let parts = DeferredParts(byteLimit: self.batchBytes)
-    let item = try self.encode(state, parts)
+    let (item, doubts) = try self.encode(state, parts)
     try await self.write(item, item.indices, parts)
-    try self.readBack(State.self, item, parts)
+    try self.readBack(State.self, item, parts) { copy in
+      var comparison = FieldComparison(doubts, isOfSnapshot: true)
+      try comparison.compare(state, with: copy)
+    }
     try await self.add(trailer[...])
     if !self.pending.isEmpty { try await self.sink.write(self.pending) }
   }
@@ -50,30 +53,23 @@ package struct SnapshotStream {
     return true
   }
 
-  /// The layout's version and the item of a value.
-  private func encode(_ value: some Encodable, _ parts: DeferredParts) throws(Unsuitable) -> [UInt8]
+  /// The layout's version and the item of a value, and the types in it that may have lost a field.
+  private func encode(_ value: some Encodable, _ parts: DeferredParts) throws(Unsuitable)
+    -> (item: [UInt8], doubts: FieldDoubts)
   {
     var bytes = [ItemLayout.version]
     if parts.isBatch { bytes.reserveCapacity(parts.byteLimit + parts.byteLimit / 8) }
     do {
-      if try ItemWriter.append(value, to: &bytes, parts: parts),
-        self.sink.writesLegacyEncoding
-          || SnapshotEncoding.current.get()?.writesLegacyEncoding == true
-      {
-        let item = try ItemSource(bytes, 1..<bytes.count).releasedForm(depth: parts.path.count)
-        bytes = [ItemLayout.version] + item
-      }
+      let doubts = try ItemWriter.append(value, to: &bytes, checksFields: true, parts: parts)
+      return (bytes, doubts)
     } catch {
       throw Unsuitable()
     }
-    // Reading back lends a collection to an `init(from:)`, which could change the state's objects.
-    if parts.isBatch, parts.hasObjects { throw Unsuitable() }
-    return bytes
   }
 
   private func readBack<Value: Decodable>(
     _ type: Value.Type, _ bytes: [UInt8], _ parts: DeferredParts,
-    isFaithful: (Value) -> Bool = { _ in true }
+    check: (Value) throws -> Void
   ) throws(Unsuitable) {
     do {
       try CodingStack.run(CodingStack.writing) {
@@ -81,7 +77,7 @@ package struct SnapshotStream {
           .rejectingUnknownFields(of: self.machine)
         let items = try reader.item()
         items.parts = parts
-        guard isFaithful(try reader.decode(type, from: items)) else { throw Unsuitable() }
+        try check(reader.decode(type, from: items))
       }
     } catch {
       throw Unsuitable()
@@ -134,7 +130,7 @@ package struct SnapshotStream {
       let parts = DeferredParts(
         byteLimit: self.batchBytes, path: part.path, firstIndex: batch.endIndex, isBatch: true)
       batch.start = batch.rest
-      let item = try self.encode(batch, parts)
+      let (item, doubts) = try self.encode(batch, parts)
       // The elements may depend on a context that the `encode(to:)` around them had set up.
       guard parts.firstIndex > 0 || batch.fingerprint == part.fingerprint else {
         throw Unsuitable()
@@ -143,8 +139,14 @@ package struct SnapshotStream {
       if Elements.isPlain { continue }
       // The `init(from:)` around the collection is lent the original, so its verdict counts only
       // if coding loses nothing.
-      try self.readBack(Elements.self, item, parts) {
-        batch.start == batch.rest || $0.hasKept(first: collection[batch.start])
+      try self.readBack(Elements.self, item, parts) { copies in
+        guard batch.start != batch.rest else { return }
+        guard copies.hasKept(first: collection[batch.start]) else { throw Unsuitable() }
+        guard doubts.count > 0 else { return }
+        var comparison = FieldComparison(doubts, isOfSnapshot: true)
+        try comparison.compare(
+          elements: collection[batch.start..<batch.rest], with: copies,
+          isOrdered: Elements.self == [Elements.Element].self)
       }
     } while batch.isFull
     try await self.add([ItemLayout.end])

@@ -20,9 +20,20 @@ final class StateHasher {
   /// Kept, because an `encode(to:)` may catch the error.
   @exclusivity(unchecked) private(set) var interruption: Interruption?
 
-  init(readsObjects: Bool, workMax: Int = .max) {
+  /// The only keys whose values are hashed; `nil` for all.
+  private let limit: Set<UInt32>?
+  /// The keys whose values were hashed, as far as they fit into a ``StateCoverage``.
+  @exclusivity(unchecked) private var keys: Set<UInt32> = []
+  /// The types that have used those keys, by their routes.
+  @exclusivity(unchecked) private(set) var keyedTypes: [UInt64: [KeyedType]] = [:]
+  /// The routes to the arrays whose order was ignored.
+  private var unorderedArrays: Set<UInt64> = []
+
+  init(readsObjects: Bool, workMax: Int = .max, limitedTo limit: Set<UInt32>? = nil) {
+    self.limit = limit
     self.readsObjects = readsObjects
     self.workMax = workMax
+    self.nextCheck = min(self.nextCheck, workMax)
   }
 
   /// The hash of a whole state.
@@ -38,7 +49,11 @@ final class StateHasher {
   }
 
   /// The hash of a part of a value; 0 for `nil`.
-  func hash<Value: Encodable>(_ value: Value, in parent: HashFrame?, named name: String?) throws
+  ///
+  /// Without a ``HashFrame/route``, the part has that of its parent, as the elements of a collection do.
+  func hash<Value: Encodable>(
+    _ value: Value, in parent: HashFrame?, named name: String?, route: UInt64? = nil
+  ) throws
     -> UInt64
   {
     self.countValue()
@@ -46,17 +61,18 @@ final class StateHasher {
       if self.work > self.workMax { throw self.interrupt(.limit) }
       // With a limit, the caller may be any task that does a turn of the core.
       if self.workMax == .max, Task.isCancelled { throw self.interrupt(.cancellation) }
-      self.nextCheck = self.work + 1024
+      self.nextCheck = self.work + min(1024, self.workMax)
     }
     if let text = Self.cast(value, to: String.self) { return self.hash(text: text) }
     if let number = Self.cast(value, to: Int.self) { return Self.hash(integer: number) }
-    return try self.hash(composite: value, in: parent, named: name)
+    return try self.hash(
+      composite: value, in: parent, named: name, route: route ?? parent?.route ?? 0)
   }
 
   // Not inlined, so that texts and numbers do not pay for the metadata of these types.
   @inline(never)
   private func hash<Value: Encodable>(
-    composite value: Value, in parent: HashFrame?, named name: String?
+    composite value: Value, in parent: HashFrame?, named name: String?, route: UInt64
   ) throws -> UInt64 {
     if let bytes = Self.cast(value, to: [UInt8].self) {
       return bytes.withUnsafeBytes(self.hash(bytes:))
@@ -68,11 +84,12 @@ final class StateHasher {
     if !self.readsObjects, Value.self is AnyObject.Type { throw self.interrupt(.object) }
     if CodingStack.isLow { throw self.interrupt(.stack) }
     let frame = ValueFrame(value, in: parent, named: name)
+    frame.route = route
     if let type = Value.self as? any HashedContainer.Type {
       frame.holdsAllParts = true
       return try type.hash(value, in: frame, with: self)
     }
-    try value.encode(to: HashingEncoder(hasher: self, frame: frame, path: 0))
+    try value.encode(to: HashingEncoder(hasher: self, frame: frame, path: 0, route: route))
     return frame.sum
   }
 
@@ -83,11 +100,40 @@ final class StateHasher {
 
   func countValue() { self.work += 1 }
 
-  /// The hash of a key in the container with this path.
-  func path(to name: String, after path: UInt64) -> UInt64 {
+  /// The hash of a key in the container at this route, and the route to its value; `nil` if that is left out.
+  func key(named name: String, at route: UInt64) -> (hash: UInt64, route: UInt64)? {
     let key = self.hash(text: name)
+    let route = Self.mix(route, key)
+    let short = UInt32(truncatingIfNeeded: route)
+    guard self.limit?.contains(short) != false else { return nil }
     self.shape &+= key
-    return Self.mix(path, key)
+    if self.keys.count <= StateCoverage.keyCountMax { self.keys.insert(short) }
+    return (key, route)
+  }
+
+  /// The route to the keys of a dictionary, whose fields must not pass for those of its values.
+  static func route(toKeysAt dictionary: UInt64) -> UInt64 { Self.mix(dictionary, 0) }
+
+  func note(_ type: KeyedType, at route: UInt64) {
+    guard self.keys.count <= StateCoverage.keyCountMax,
+      self.keyedTypes[route]?.contains(where: { $0.keys == type.keys && $0.value == type.value })
+        != true
+    else { return }
+    self.keyedTypes[route, default: []].append(type)
+  }
+
+  /// What has been hashed; `nil` if that has too many keys.
+  var coverage: StateCoverage? {
+    guard self.keys.count <= StateCoverage.keyCountMax else { return nil }
+    return StateCoverage(
+      keys: self.keys, unorderedArrays: self.unorderedArrays.reduce(0, &+)
+    )
+  }
+
+  fileprivate func noteUnorderedArray(in frame: HashFrame) {
+    if self.unorderedArrays.count < StateCoverage.keyCountMax {
+      self.unorderedArrays.insert(frame.route)
+    }
   }
 
   func hash(text: String) -> UInt64 {
@@ -129,10 +175,21 @@ final class StateHasher {
   }
 }
 
+extension Encodable {
+  /// Whether it encodes more than so many values; the search ends soon after that number.
+  package func hasMoreValues(than count: Int) -> Bool {
+    let hasher = StateHasher(readsObjects: true, workMax: count)
+    _ = try? hasher.hash(state: self)
+    return hasher.work > count
+  }
+}
+
 /// A value that is being hashed.
 class HashFrame {
   /// The sum of the hashes of its parts.
   @exclusivity(unchecked) final var sum: UInt64 = 0
+  /// A hash of the keys from the whole state to the value, without those of dictionaries.
+  @exclusivity(unchecked) final var route: UInt64 = 0
   /// Whether each part that is hashed is known to be stored in the value.
   @exclusivity(unchecked) final var holdsAllParts = false
   private let parent: HashFrame?
@@ -159,6 +216,8 @@ class HashFrame {
     }
     return self.knownIsStored == true
   }
+
+  var valueType: Any.Type { Never.self }
 
   /// The properties of a structure, or the payload of an enumeration.
   fileprivate var mirror: Mirror? { nil }
@@ -187,6 +246,8 @@ private final class ValueFrame<Value>: HashFrame {
     self.value = value
     super.init(in: parent, named: name)
   }
+
+  override var valueType: Any.Type { Value.self }
 
   // Other threads may change the properties of an object that it does not encode.
   override var mirror: Mirror? {
@@ -221,7 +282,10 @@ extension Optional: HashedContainer where Wrapped: Encodable {
 
 extension Array: HashedContainer where Element: Encodable {
   fileprivate func hash(in frame: HashFrame, with hasher: StateHasher) throws -> UInt64 {
-    guard self.count > 1, frame.isStored else { return try hasher.hash(members: self, in: frame) }
+    guard self.count > 1, frame.isStored else {
+      if self.count > 1 { hasher.noteUnorderedArray(in: frame) }
+      return try hasher.hash(members: self, in: frame)
+    }
     return try self.reduce(1) { StateHasher.mix($0, try hasher.hash($1, in: frame, named: nil)) }
   }
 }
@@ -257,9 +321,11 @@ extension StateHasher {
   ) throws -> UInt64 {
     var sum: UInt64 = 1
     var index = pairs.startIndex
+    let keyRoute: UInt64 = Self.route(toKeysAt: frame.route)
     _ = try pairs.visit(from: &index) { key, value in
       sum &+= Self.mix(
-        try self.hash(key, in: frame, named: nil), try self.hash(value, in: frame, named: nil))
+        try self.hash(key, in: frame, named: nil, route: keyRoute),
+        try self.hash(value, in: frame, named: nil))
       return true
     }
     return sum

@@ -1,4 +1,4 @@
-/// The known digests of replicas' states after certain entries: this node's own and, on a leader,
+/// The known digests of bare nodes' states after certain entries: this node's own and, on a leader,
 /// those of its peers.
 ///
 /// Committed entries are the same on all nodes, so an index identifies the entry. At most
@@ -59,22 +59,6 @@ struct DigestTracker: Sendable {
   private func isComparable(_ digest: StateDigest) -> Bool {
     if let tag = self.tag { return StateComparison.tag(of: digest.value) == tag }
     return self.interval > 0 && digest.index.rawValue.isMultiple(of: self.interval)
-  }
-
-  /// The known digests of a node.
-  func report(of node: NodeID) -> StateAudit.Report {
-    var report = StateAudit.Report(node: node)
-    for row in self.rows { report.digests[row.index.rawValue] = row.value(of: node) }
-    return report
-  }
-
-  /// Drops the digests that were not computed in the same way as this node's.
-  func comparablePart(of report: StateAudit.Report) -> StateAudit.Report {
-    var report = report
-    report.digests = report.digests.filter {
-      self.isComparable(StateDigest(index: LogIndex($0.key), value: $0.value))
-    }
-    return report
   }
 
   /// Whether this digest is already noted: a peer repeats its newest one in each response.

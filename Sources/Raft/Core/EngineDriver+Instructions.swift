@@ -138,10 +138,22 @@ extension EngineDriver {
     }
   }
 
+  /// Whether this is the only entry to apply, and belongs to a comparison.
+  ///
+  /// Two such entries follow a rare write, and would outnumber it in the times by which a slow machine is found.
+  private func isLoneComparison(_ index: LogIndex) -> Bool {
+    self.tail.unapplied == index
+      && self.tail.find(from: index, through: index, bytesMax: .max)
+        .contains { !self.core.worker.machine.comparisons(in: $0).isEmpty }
+  }
+
   /// Has committed entries applied, inline if possible and otherwise by the worker.
   private mutating func apply(through logID: LogID) {
     let last = logID.index
-    if let monitor { self.openBatches.committed(through: last, at: self.now, monitor) }
+    if let monitor {
+      self.openBatches.committed(
+        through: last, isTimed: !self.isLoneComparison(last), at: self.now, monitor)
+    }
     if let missing = self.tail.skipEntriesNotInMemory(through: last) {
       self.core.worker.note(storedUpTo: self.tail.first)
       self.core.worker.applyStored(missing)
@@ -172,17 +184,27 @@ extension EngineDriver {
       in: self.tail.find(from: self.tail.unapplied, through: last, bytesMax: .max))
   }
 
+  /// Whether the entries to apply make the machine hash its whole state, which would delay heartbeats.
+  private func hasStateHashed(through last: LogIndex) -> Bool {
+    let worker: MachineWorker = self.core.worker
+    guard worker.stateCheck?.hashesAtRequest == true else { return false }
+    return self.tail.find(from: self.tail.unapplied, through: last, bytesMax: .max)
+      .contains { worker.machine.comparisons(in: $0).contains(.request) }
+  }
+
   /// Applies entries in this turn if the machine is synchronous.
   ///
   /// It returns `false` if there are too many entries, if the machine was slow lately, if the
-  /// worker is busy, or for timers on a host. Otherwise its report to the engine includes what the
-  /// worker has applied but not yet reported, and the worker's own late report is ignored.
+  /// worker is busy, for timers on a host, or to hash a state. Otherwise its report to the engine
+  /// includes what the worker has applied but not yet reported, and the worker's own late report is
+  /// ignored.
   private mutating func applyInline(through last: LogIndex) -> Bool {
     let core = self.core
     let worker = core.worker
     guard self.now >= self.inlineApplyFrom,
       self.tail.unapplied.distance(to: last) < core.configuration.inlineApplyEntriesMax,
-      !self.hasHostedTimer(through: last), worker.enter(received: self.installsHandled)
+      !self.hasHostedTimer(through: last), !self.hasStateHashed(through: last),
+      worker.enter(received: self.installsHandled)
     else { return false }
     // Only a follower needs to look ahead for the leader's record of actions. On the leader,
     // applying the entries is what produces that record.

@@ -15,7 +15,8 @@ extension EngineDriver {
     let changed = self.core.board.update { metrics in
       isNews = metrics.storageTrouble != fault
       var changed = metrics.show(
-        &self.engine, status, durableVote: self.durableVote, fault, self.states.divergences,
+        &self.engine, status, durableVote: self.durableVote, fault,
+        self.problems.divergence.map { [$0] } ?? self.states.divergences,
         by: clock)
       Metrics.put(self.catchUp.dueIndex, &metrics.dueIndex, .committed, &changed)
       Metrics.put(self.catchUp.hasCaughtUp, &metrics.hasCaughtUp, .applied, &changed)

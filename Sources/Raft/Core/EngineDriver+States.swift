@@ -1,4 +1,4 @@
-// Compares the states of replicas. A difference starts a `StateAudit`.
+// Compares the states of bare nodes, whose leader reports a difference.
 extension EngineDriver {
   /// Notes a digest of this node's own state.
   mutating func note(_ digest: StateDigest) {
@@ -14,7 +14,8 @@ extension EngineDriver {
   /// leader knows to be committed. So a peer cannot evict other digests by reporting indexes that
   /// do not exist.
   mutating func compare(_ digest: StateDigest, _ sent: SentRequest, by incarnation: Incarnation?) {
-    guard !self.states.knows(digest, of: sent.peer), self.engine.isLeader,
+    guard self.core.worker.stateCheck == nil, !self.states.knows(digest, of: sent.peer),
+      self.engine.isLeader,
       let progress = self.engine.lead?.progress(of: sent.peer), progress.session == sent.session,
       progress.replacedBy == nil,
       progress.incarnation == nil || progress.incarnation == incarnation,
@@ -36,7 +37,7 @@ extension EngineDriver {
     self.states.keep { membership?.member($0) != nil }
   }
 
-  /// Reports states that now differ or agree again, and starts an audit if one differs.
+  /// Reports states that now differ or agree again.
   private mutating func notify(_ changes: [DigestTracker.Change]) {
     guard !changes.isEmpty else { return }
     let events = changes.map { change -> NodeEvent.Change in
@@ -46,10 +47,7 @@ extension EngineDriver {
       }
     }
     let found = changes.count { if case .diverged = $0 { true } else { false } }
-    if found > 0 {
-      self.plan.recorder?.add(found, to: .stateDivergences)
-      self.startAudit()
-    }
+    if found > 0 { self.plan.recorder?.add(found, to: .stateDivergences) }
     if self.core.events.isWatched { self.notify(events) }
   }
 }

@@ -67,7 +67,6 @@ extension Mailbox {
     -> EncodedEntries
   {
     var writes = WriteBatch()
-    writes.payloads.writesLegacyEncoding = self.needsLegacyEncoding
     writes.payloads.buffer.reserveCapacity(480 * min(count, 256))
     try self.encode(count, into: &writes, room: min(self.pendingBytesMax, Int(UInt32.max)), body)
     // They travel to the leader in one message, in which each has four bytes for its length.

@@ -144,10 +144,8 @@ final class Mailbox: Sendable {
   let pendingBytesMax: Int
   let writeBytesMax: Int
   /// Copied from the terms of the committed membership, for writers that take no lock.
-  private let isLegacy = Atomic(true)
   private let hasEnvelopes = Atomic(false)
 
-  var needsLegacyEncoding: Bool { self.isLegacy.load(ordering: .acquiring) }
   var allowsEnvelopes: Bool { self.hasEnvelopes.load(ordering: .acquiring) }
 
   init(pendingBytesMax: Int, writeBytesMax: Int) {
@@ -202,7 +200,6 @@ final class Mailbox: Sendable {
     encode: (inout PayloadWriter, Int) -> Void
   ) -> WriteError? {
     self.add { state throws(WriteError) in
-      state.batch.writes.payloads.writesLegacyEncoding = self.needsLegacyEncoding
       try self.encode(
         count, into: &state.batch.writes, room: try self.room(&state), encode)
       state.noteWriter(of: count, form, token, leadership, version, opened)
@@ -264,10 +261,7 @@ final class Mailbox: Sendable {
     -> WriteBatch
   {
     var writes = WriteBatch()
-    let room = try self.state.withLock { state throws(WriteError) in
-      writes.payloads.writesLegacyEncoding = self.needsLegacyEncoding
-      return try self.room(&state)
-    }
+    let room = try self.state.withLock { state throws(WriteError) in try self.room(&state) }
     try self.encode(count, into: &writes, room: room, encode)
     return writes
   }
@@ -283,7 +277,6 @@ final class Mailbox: Sendable {
   /// Notes the terms of a newly committed membership.
   func adopt(_ terms: Membership.Terms, isCommitted: Bool = true) {
     self.state.withLock { $0.machineVersion = terms.machineVersion }
-    self.isLegacy.store(terms.needsLegacyEncoding, ordering: .releasing)
     self.hasEnvelopes.store(terms.hasEnvelopes && isCommitted, ordering: .releasing)
   }
 

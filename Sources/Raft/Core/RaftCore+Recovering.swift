@@ -26,6 +26,7 @@ extension RaftCore {
       recovery = try await Recovery(
         stored, self.logStore, snapshot, role: self.configuration.role, kept: kept)
       try recovery.checkVoteAndMembership()
+      try await self.makeDurable(stored)
     } catch {
       throw .storage(error)
     }
@@ -49,6 +50,16 @@ extension RaftCore {
       }
     }
     return (recovery, position)
+  }
+
+  /// Makes the loaded log durable, since the engine acknowledges all of it without another write.
+  ///
+  /// A process that was killed may have left writes that are readable, but not durable. Writes are
+  /// ordered, so they are durable when a later one is. A node without a vote has promised nothing,
+  /// and saves one before it does.
+  private func makeDurable(_ stored: StoredLog) async throws(StorageError) {
+    guard let vote = stored.vote, !(self.logStore is any SyncingLogStore) else { return }
+    try await self.logStore.saveDurably(vote)
   }
 
   /// Logs the entry that the previous process was applying when it ended, and starts to mark

@@ -178,7 +178,9 @@ final class RaftCore: Sendable {
       $0 = ($0.count + 1, $0.fullCount + (isFull ? 1 : 0), reason, .some(snapshot))
     }
     if case EncodingError.invalidValue(_, let context) = error {
-      self.log(.error, "snapshot failed", ["reason": context.debugDescription])
+      let remedy: String =
+        "correct the coding, and raise the version if that changes a class or an encode(to:)"
+      self.log(.error, "snapshot failed", ["reason": context.debugDescription, "remedy": remedy])
     } else if self.setup.withLock({ $0.warnings != nil }) {
       self.log(.warning, "snapshot failed", ["reason": error])
     }
@@ -248,7 +250,8 @@ final class RaftCore: Sendable {
     do throws(StorageError) {
       let problems = try await self.logStore.storedProblems(of: recovery)
       var driver = try EngineDriver(self, recovery)
-      try driver.restore(problems, wasMember: identity.wasMember)
+      try driver.restore(
+        problems, wasMember: identity.wasMember, from: position.persisted ?? position.applied)
       driver.noteSkippedEntries()
       runner = TurnRunner(driver)
     } catch {
@@ -259,8 +262,10 @@ final class RaftCore: Sendable {
     // A node without an executor stays in the global pool, among its writers. A task without a
     // preference is cheaper than one whose preference is `nil`.
     if executor == nil { self.notices.executor.withLock { $0 = self.clock.applicationExecutor } }
-    let work: @Sendable () async -> Void = { [snapshot = recovery.snapshot?.meta] in
+    let work: @Sendable () async -> Void = {
+      [snapshot = recovery.snapshot?.meta, loaded = recovery.engine.log.last] in
       await self.worker.run(from: position, after: snapshot) { self.post($0) }
+      await self.worker.storeLastSnapshot(after: loaded, log: self.log)
     }
     let machine =
       self.worker.machineThreads(isInPool: executor == nil).map { thread in
@@ -316,8 +321,8 @@ final class RaftCore: Sendable {
       for task in tasks { await task.value }
       joined.fulfill(true)
     }
-    let deadline = self.clock.now()
-      .advanced(byNanoseconds: self.configuration.shutdownTimeout.nanoseconds)
+    let limit: Instant = self.clock.now() + self.configuration.shutdownTimeout
+    let deadline: Instant = max(limit, self.worker.lastSnapshotDeadline.withLock { $0 } ?? limit)
     let alarm = Task(executorPreference: self.clock.taskExecutor) {
       await self.clock.sleep(until: deadline)
       joined.fulfill(false)

@@ -55,11 +55,12 @@ public struct NodeEvent: Hashable, Sendable {
 
     // About the replicas' states.
 
-    /// On a leader: a replica's state differs from that of others after the same entry. Reported
-    /// again when more is known, such as which of two is right.
+    /// A replica's state differs from that of others after the same entry.
+    ///
+    /// The replica of a server reports that itself. Of bare nodes the leader does, and again when more is known,
+    /// such as which of two is right.
     case stateDiverged(StateDivergence)
-    /// On a leader: a replica whose state differed, or seemed to, agrees with the others again
-    /// after this entry.
+    /// A replica whose state differed, or seemed to, agrees with the others again after this entry.
     case stateAgrees(NodeID, at: LogIndex)
     /// This node applies no more entries until it is upgraded.
     case applyingPaused(ApplyPause)

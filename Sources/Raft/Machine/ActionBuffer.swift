@@ -37,6 +37,14 @@ package struct EffectOptions: Hashable, Sendable {
   package init() {}
 }
 
+/// What a machine keeps between commands in order to undo one that fails.
+package protocol CommandUndo: AnyObject {
+  /// Frees what is cheap to make again, since the machine has become idle.
+  func rest()
+  /// Drops or renews what was computed beside this machine, and may differ from it if a command was not deterministic.
+  func refresh(from machine: Any)
+}
+
 /// Collects the actions of the command that is being applied, which reaches it through its context.
 @usableFromInline
 package final class ActionBuffer: Sendable {
@@ -45,14 +53,25 @@ package final class ActionBuffer: Sendable {
     package var actions: [Action] = []
     /// Why an action could not be encoded.
     package var fault: String?
+    /// The same, if the command was undone for that reason.
+    package var rejection: String?
     /// The error with which the command has failed.
     package var failure: (any Error)?
     /// Whether the command has not meant to fail in this way.
     package var isFailureUndeclared = false
+    /// Whether it had begun to change the state when it failed, which was undone.
+    package var isUndone = false
     /// What the application should do otherwise, although the command is complete.
     package var mistake: String?
     /// For the command of a timer: when that was due, and how the side effect has ended that it completes.
     package var timer: (due: Timestamp, outcome: (any Sendable)?)?
+  }
+
+  /// How much of the content a command had when an operation inside it began.
+  package struct Mark {
+    fileprivate let actionCount: Int
+    fileprivate let fault: String?
+    fileprivate let mistake: String?
   }
 
   /// Encodes the command of a timer as the node's machine does.
@@ -77,7 +96,21 @@ package final class ActionBuffer: Sendable {
   package let obstacle = GuardedClosure<@Sendable (Action) -> String?>({ _ in nil })
   /// Measures the operations of a state in memory; set before the node runs.
   @exclusivity(unchecked) package internal(set) nonisolated(unsafe) var callMeter: CallMeter?
+  /// Whether the membership in force has operations undone that fail.
+  package var undoesFailures: Bool {
+    get { self.undoes.load(ordering: .relaxed) }
+    set { self.undoes.store(newValue, ordering: .relaxed) }
+  }
+  /// The type of the node's machine.
+  package let machine: Any.Type
+  /// Belongs to whoever has the machine, and is dropped when anything but a command changes the state.
+  @exclusivity(unchecked) package nonisolated(unsafe) var undo: (any CommandUndo)?
+  /// How many operations are running, one inside the other.
+  @exclusivity(unchecked) package nonisolated(unsafe) var depth = 0
+  /// Whether the command is running a second time, on another state, so that its actions are ignored.
+  @exclusivity(unchecked) package nonisolated(unsafe) var isRehearsing = false
   private let keepsUnlisted = Atomic(false)
+  private let undoes = Atomic(false)
   private let evaluates = Atomic(false)
   private let decodeName: @Sendable (PayloadReader) throws -> String
   private let content = Guarded(Content())
@@ -87,6 +120,7 @@ package final class ActionBuffer: Sendable {
   package init<Machine: StateMachine>(
     for _: Machine.Type, isUnderTest: Bool = false, reserveSize: Int = 0
   ) {
+    self.machine = Machine.self
     self.reserveSize = reserveSize
     self.isUnderTest = isUnderTest
     self.decodeName = {
@@ -101,6 +135,8 @@ package final class ActionBuffer: Sendable {
   }
 
   package var fault: String? { self.isEmpty ? nil : self.content.withLock { $0.fault } }
+
+  package var rejection: String? { self.isEmpty ? nil : self.content.withLock { $0.rejection } }
 
   /// Whether the command has asked for a side effect with a completion.
   package var hasCompletion: Bool {
@@ -144,8 +180,13 @@ package final class ActionBuffer: Sendable {
     }
   }
 
-  /// Whether the command has thrown.
-  package var hasFailure: Bool { !self.isEmpty && self.content.withLock { $0.failure != nil } }
+  /// Whether the command has thrown, or was rejected.
+  package var hasFailure: Bool {
+    !self.isEmpty && self.content.withLock { $0.failure != nil || $0.rejection != nil }
+  }
+
+  /// Whether the changes of the command were undone.
+  package var hasUndone: Bool { !self.isEmpty && self.content.withLock { $0.isUndone } }
 
   package var hasUndeclaredFailure: Bool { self.content.withLock { $0.isFailureUndeclared } }
 
@@ -162,15 +203,52 @@ package final class ActionBuffer: Sendable {
 
   package func note(mistake: String) { self.change { $0.mistake = $0.mistake ?? mistake } }
 
+  package func noteUndo() { self.change { $0.isUndone = true } }
+
   /// The name of an encoded command.
   package func name(of command: PayloadReader) throws -> String { try self.decodeName(command) }
 
   /// Drops the actions of a command that has failed.
   package func discard(because error: any Error, isDeclared: Bool = true) {
-    self.change { $0 = Content(failure: error, isFailureUndeclared: !isDeclared) }
+    self.change {
+      $0 = Content(failure: error, isFailureUndeclared: !isDeclared, isUndone: $0.isUndone)
+    }
+  }
+
+  /// Drops the actions of a command that was undone because of its ``fault``.
+  package func reject() { self.change { $0 = Content(rejection: $0.fault, isUndone: true) } }
+
+  /// Removes and returns what the command has left, so that it can run again; `nil` if that is nothing.
+  package func rewind() -> Content? {
+    guard !self.isEmpty else { return nil }
+    return self.content.withLock { content in
+      let start = Content(timer: content.timer)
+      return exchange(&content, with: start)
+    }
+  }
+
+  /// Returns to the result of the run that was rewound.
+  package func restore(_ content: Content?) { self.change { $0 = content ?? Content() } }
+
+  /// What the operations around the running one have left; `nil` if there are none, or under the former rule.
+  package func markOfOuterOperation() -> Mark? {
+    guard self.depth > 1, self.undoesFailures else { return nil }
+    return self.content.withLock {
+      Mark(actionCount: $0.actions.count, fault: $0.fault, mistake: $0.mistake)
+    }
+  }
+
+  /// Drops what was added since the mark, because an operation inside the command has failed.
+  package func revert(to mark: Mark) {
+    self.change { content in
+      content.actions.removeSubrange(mark.actionCount...)
+      content.fault = mark.fault
+      content.mistake = mark.mistake
+    }
   }
 
   private func change(_ body: (inout Content) -> Void) {
+    guard !self.isRehearsing else { return }
     self.content.withLock(body)
     self.isUsed.store(true, ordering: .relaxed)
   }

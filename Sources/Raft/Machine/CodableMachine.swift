@@ -3,7 +3,8 @@ import RaftConcurrency
 extension StateMachine where Command: Codable {
   /// Writes the command in the library's layout for `Codable` types; see `docs/guide/state.md`.
   ///
-  /// A command is rejected if it is nested more than 256 levels deep, or cannot be decoded whole.
+  /// A command is rejected if it is nested more than 256 levels deep, cannot be decoded whole, or
+  /// would lose a stored property.
   public static func encode(_ command: Command, into writer: inout PayloadWriter) {
     let start = writer.buffer.count
     guard writer.append(command, depthMax: ItemLayout.depthMax) else { return }
@@ -25,28 +26,31 @@ extension StateMachine where Command: Codable {
 }
 
 extension StateMachine where Self: Codable {
-  /// Returns a copy of the machine, which is encoded while further commands are applied; a class is
-  /// encoded at once.
+  /// Returns a copy of the machine, which is encoded while further commands are applied.
   ///
-  /// The snapshot is abandoned unless it can be decoded. The arrays, sets, dictionaries and sorted
-  /// maps of a copy are encoded, checked and written in pieces.
+  /// A machine that is an object, or whose type can contain one, is encoded at once.
+  ///
+  /// The snapshot is abandoned unless it can be decoded with all its stored properties. The arrays,
+  /// sets, dictionaries and sorted maps of a copy are encoded, checked and written in pieces.
   public mutating func freeze() async throws -> any FrozenState {
     let origin = SnapshotOrigin(
       machineVersion: Self.version, initial: InitialStates.item(of: Self.self))
-    guard Self.self is AnyObject.Type else {
+    guard TypeLayout(Self.self).mayHoldObjects else {
       InitialStates.noteCopied(Self.self)
       return CodableState.copied(self, origin, InitialStates.current.get())
     }
     var writer = PayloadWriter()
+    writer.checksFields = true
     _ = writer.append(self)
     return CodableState<Self>.encoded(writer, origin)
   }
 
   /// Decodes the machine from a snapshot of ``freeze()``.
   ///
-  /// A property that a build of a lower ``StateMachine/version`` did not have gets its initial
-  /// value, or inside an optional or a collection that of ``DefaultsProviding/defaults``. An unknown
-  /// one from a build of a higher version is dropped only if it still has its initial value.
+  /// A property that the writing build did not have gets its initial value, or inside an optional
+  /// or a collection that of ``DefaultsProviding/defaults``, unless that build has a higher
+  /// ``StateMachine/version``. An unknown property is dropped only in a rollback: if it still has its
+  /// initial value, the writing build has no lower version, and no property is missing.
   public mutating func restore(
     from snapshot: SnapshotMeta, reading content: any SnapshotReader
   ) async throws {
@@ -60,14 +64,19 @@ extension StateMachine where Self: Codable {
     if isNewer ? initial != nil : snapshot.membership.membership?.terms.checksFields == true {
       reader = reader.rejectingUnknownFields(of: Self.self)
     }
-    // A missing optional would be decoded as `nil`, whatever its initial value is.
-    if writerVersion < Self.version, let initial, let bytes = InitialStates.item(of: Self.self) {
-      let own = try ItemSource(bytes, bytes.indices)
-      for path in own.paths(missingIn: initial) {
+    let own = try InitialStates.item(of: Self.self).map { try ItemSource($0, $0.indices) }
+    // A build that adds one property and drops another has renamed it.
+    var droppable = writerVersion < Self.version ? nil : initial
+    // A missing optional would be decoded as `nil`, whatever its initial value is. But a stored
+    // `nil` has no key either, so without the writer's list only a lower version shows a new one.
+    if !isNewer, let initial, let own, origin?.nilPaths != nil || writerVersion < Self.version {
+      let nilPaths = Set(origin?.nilPaths ?? [])
+      for path in NewFields.paths(of: Self.self, in: own, missingIn: initial)
+      where !nilPaths.contains(path) {
         var copy = reader
         guard let bytes = try copy.item().adding(path, from: own) else { continue }
         reader = PayloadReader(bytes).rejectingUnknownFields(of: Self.self)
-        stored = nil
+        (stored, droppable) = (nil, nil)
       }
     }
     if let stored {
@@ -82,21 +91,19 @@ extension StateMachine where Self: Codable {
     // Each missing property costs another pass, so passes are limited: a large dictionary could
     // need one for each element.
     var passes = 0
-    let fields = writerVersion < Self.version ? NewFields() : nil
+    let fields = isNewer ? nil : NewFields()
     while true {
       passes += 1
       do {
         var attempt = reader
-        let state = try attempt.decode(
-          Self.self, droppingFieldsOf: isNewer ? initial : nil, adding: fields)
-        if reader.rejectsUnknownFields || fields?.hasAdded != true {
+        let state = try attempt.decode(Self.self, droppingFieldsOf: droppable, adding: fields)
+        if fields?.hasAdded != true || reader.rejectsUnknownFields && droppable == nil {
           self = state
           return
         }
       } catch DecodingError.keyNotFound(let key, let context) {
         let path = (context.codingPath + [key]).map(\.stringValue)
-        guard writerVersion < Self.version, passes <= 100,
-          let bytes = try self.adding(path, to: &reader)
+        guard !isNewer, passes <= 100, let bytes = try self.adding(path, from: own, to: &reader)
         else {
           throw Self.missing(
             key, in: context.codingPath, of: fields?.incompleteType, writerVersion: writerVersion)
@@ -105,6 +112,7 @@ extension StateMachine where Self: Codable {
       }
       // Otherwise a renamed property would be reset.
       reader = reader.rejectingUnknownFields(of: Self.self)
+      droppable = nil
     }
   }
 
@@ -116,10 +124,14 @@ extension StateMachine where Self: Codable {
     return try? reader.decode(Self.self, from: items)
   }
 
-  /// The snapshot with this machine's value of a property; `nil` if it has none there.
-  private func adding(_ path: [String], to snapshot: inout PayloadReader) throws -> [UInt8]? {
+  /// The snapshot with a property's value in the initial state, or in this machine if that state is
+  /// unknown; `nil` if it has none there.
+  private func adding(_ path: [String], from initial: ItemSource?, to snapshot: inout PayloadReader)
+    throws -> [UInt8]?
+  {
+    if let initial { return try snapshot.item().adding(path, from: initial) }
     var own: [UInt8] = []
-    _ = try ItemWriter.append(self, to: &own)
+    try ItemWriter.append(self, to: &own)
     return try snapshot.item().adding(path, from: ItemSource(own, own.indices))
   }
 
@@ -130,9 +142,6 @@ extension StateMachine where Self: Codable {
     let advice =
       if writerVersion > Self.version {
         "use a build of version \(writerVersion), which wrote the snapshot"
-      } else if writerVersion == Self.version {
-        "to add a property, raise the state machine's version, and change the property only under "
-          + "that ApplyContext.version"
       } else {
         "the default of a new property is unknown inside an optional, an enum or a collection; "
           + (owner.map { "conform \($0) to DefaultsProviding, or " } ?? "")
@@ -161,6 +170,8 @@ private struct SnapshotOrigin: Codable {
   let machineVersion: Int
   /// The encoded initial state of that build, if it is known.
   let initial: [UInt8]?
+  /// The keys that lead to each property which is `nil` in that state, if they are known.
+  var nilPaths: [[String]]?
 }
 
 extension SnapshotOrigin {
@@ -171,8 +182,12 @@ extension SnapshotOrigin {
     self = origin
   }
 
-  func write(to writer: inout PayloadWriter) {
-    if self.machineVersion > 1 || self.initial != nil { writer.encode(self) }
+  /// Writes the trailer, and finds its ``nilPaths`` only now, so that commands need not wait.
+  func write(of machine: (some Decodable).Type, to writer: inout PayloadWriter) {
+    guard self.machineVersion > 1 || self.initial != nil else { return }
+    var origin = self
+    origin.nilPaths = self.initial.flatMap { NewFields.nilPaths(of: machine, in: $0) }
+    writer.encode(origin)
   }
 }
 
@@ -186,15 +201,15 @@ private enum CodableState<Machine: StateMachine & Codable>: FrozenState {
     guard case .copied(let machine, let origin, let states) = self,
       states?.unstreamed.withLock({ $0.contains(ObjectIdentifier(Machine.self)) }) != true
     else {
-      _ = try await stream.finish(with: self.content(for: sink))
+      _ = try await stream.finish(with: self.content())
       return
     }
-    var trailer = sink.makeWriter()
-    origin.write(to: &trailer)
+    var trailer = PayloadWriter()
+    origin.write(of: Machine.self, to: &trailer)
     do {
       try await stream.write(machine, followedBy: trailer.checked())
     } catch is SnapshotStream.Unsuitable {
-      let content = try self.content(for: sink)
+      let content = try self.content()
       states?.unstreamed.withLock { _ = $0.insert(ObjectIdentifier(Machine.self)) }
       guard try await stream.finish(with: content) else {
         throw EncodingError.unwritable(
@@ -204,23 +219,19 @@ private enum CodableState<Machine: StateMachine & Codable>: FrozenState {
   }
 
   /// Encodes the whole snapshot in memory, and checks that it can be decoded.
-  private func content(for sink: SnapshotSink) throws -> [UInt8] {
-    var writer = sink.makeWriter()
+  private func content() throws -> [UInt8] {
+    var writer = PayloadWriter()
+    writer.checksFields = true
     switch self {
     case .copied(let machine, _, _): _ = writer.append(machine)
-    case .encoded(let encoded, _):
-      writer.buffer = try encoded.checked()
-      do {
-        if writer.writesLegacyEncoding { try writer.convertToReleasedForm(from: 0) }
-      } catch {
-        throw EncodingError.unwritable("\(Machine.self): \(error)")
-      }
+    case .encoded(let encoded, _): writer.buffer = try encoded.checked()
     }
     writer.readBack(Machine.self, from: 0) {
       try $0.rejectingUnknownFields(of: Machine.self).check(Machine.self)
     }
     switch self {
-    case .copied(_, let origin, _), .encoded(_, let origin): origin.write(to: &writer)
+    case .copied(_, let origin, _), .encoded(_, let origin):
+      origin.write(of: Machine.self, to: &writer)
     }
     return try writer.checked()
   }

@@ -159,7 +159,8 @@ extension MachineBox {
         try self.envelopes?.replayActions(in: context)
         continue
       }
-      guard let (command, needsResponse) = try self.open(payload, in: context) else { continue }
+      guard let (command, needsResponse) = try self.open(payload, in: context, isReplay: true)
+      else { continue }
       try replay?(command, context)
       try self.envelopes?.replayActions(in: context)
       if needsResponse { self.envelopes?.finishReplay() }

@@ -24,6 +24,8 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
   func spaceUse(of envelope: inout PayloadReader) -> SpaceUse?
   /// Whether this envelope fires a timer; for any thread.
   func isTimer(_ envelope: PayloadReader) -> Bool
+  /// The entry of a comparison that this envelope is, if any; for any thread.
+  func comparison(in envelope: PayloadReader) -> ComparisonEntry?
   /// About how many bytes the handler's state takes in a snapshot; for any thread.
   var stateSize: Int { get }
   /// Through which index it knows enough of the later entries; `nil` if it never needs them.
@@ -69,6 +71,8 @@ package struct EntryTimer: Sendable {
 @usableFromInline
 package enum EnvelopeAction {
   case skip
+  /// It has no command, and is for the ``StateCheck``.
+  case compare(ComparisonEntry)
   case apply
   /// The handler needs the response.
   case applyAndFinish
@@ -129,8 +133,10 @@ extension MachineBox {
   }
 
   /// Opens an envelope, and returns the command that the machine shall apply.
+  ///
+  /// `isReplay` says that a durable machine had applied the entry before the start, and so has a later state.
   @inlinable
-  func open(_ payload: PayloadReader, in context: ApplyContext) throws
+  func open(_ payload: PayloadReader, in context: ApplyContext, isReplay: Bool = false) throws
     -> (command: Machine.Command, needsResponse: Bool)?
   {
     var payload = payload
@@ -143,8 +149,17 @@ extension MachineBox {
     } catch {
       throw ApplyPause(at: context.logID.index, decoding: "envelope", error)
     }
-    guard let action, action != .skip else { return nil }
-    return (try self.decode(payload, at: context.logID.index), action == .applyAndFinish)
+    let needsResponse: Bool
+    switch action {
+    case .skip?, nil: return nil
+    case .compare(let entry)?:
+      if !isReplay { self.apply(entry, at: context.logID) }
+      return nil
+    case .apply?: needsResponse = false
+    case .applyAndFinish?: needsResponse = true
+    }
+    if !isReplay { self.noteCommand(at: context.logID.index) }
+    return (try self.decode(payload, at: context.logID.index), needsResponse)
   }
 
   /// Applies the envelopes of a slice, and the commands between them in runs.

@@ -23,6 +23,11 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @exclusivity(unchecked) @usableFromInline var diversion: (any CommandDiversion)?
   /// Whether the next entry may be an envelope.
   @exclusivity(unchecked) @usableFromInline var hasEnvelopes = false
+  /// Set before the node runs, if it has a server.
+  @exclusivity(unchecked) @usableFromInline var stateCheck: StateCheck?
+  @exclusivity(unchecked) @usableFromInline var lastCommand: LogIndex?
+  /// Whether the ``StateCheck`` knows of a command since its last request.
+  @exclusivity(unchecked) @usableFromInline var hasUncomparedCommand = false
 
   @usableFromInline
   init(_ machine: Machine) {
@@ -49,7 +54,11 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     self.levels = (terms.machineVersion, terms.libraryLevel)
     self.checksFields = terms.checksFields
     self.hasEnvelopes = terms.hasEnvelopes
+    self.actions?.undoesFailures = terms.undoesFailures
   }
+
+  @usableFromInline
+  func rest() { self.actions?.undo?.rest() }
 
   @usableFromInline
   func markEntries(in marker: ApplyMarker) {
@@ -99,6 +108,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
         continue
       }
       let command = try self.decode(payload, at: index)
+      self.noteCommand(at: index)
       let response = try await self.machine.apply(command, in: context)
       self.finishActions(of: command, in: context)
       if isAwaited, let writer = self.writers.writer(at: index) {
@@ -130,6 +140,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   func applyCommandsInline(
     _ slice: EntrySlice, _ writers: [Writer], _ next: inout Int
   ) throws where Machine: SynchronousStateMachine {
+    self.noteCommand(at: slice.last)
     let isAwaited = self.writers.isAwaited(through: slice.last)
     guard isAwaited || next < writers.count || self.actions != nil else {
       return try self.applyUnawaited(slice)
@@ -292,6 +303,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
 
   @usableFromInline
   func restore(from meta: SnapshotMeta, reading content: any SnapshotReader) async throws {
+    self.actions?.undo = nil
     let content = try await self.envelopes?.restore(from: meta, reading: content) ?? content
     try await self.machine.restore(from: meta, reading: content)
   }
@@ -302,6 +314,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @usableFromInline
   func continueAfterRecovery(at index: LogIndex) {
     guard var machine = self.machine as? any RecoveringMachine else { return }
+    self.actions?.undo = nil
     machine.continueAfterRecovery(at: index)
     self.machine = machine as? Machine ?? self.machine
   }

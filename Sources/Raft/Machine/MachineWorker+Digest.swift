@@ -1,6 +1,6 @@
 import RaftConcurrency
 
-// Takes digests of the machine's state, for comparison with other replicas.
+// Takes the digests that a bare node sends to its leader; the node of a server has a `StateCheck` instead.
 extension MachineWorker {
   /// The first of these entries after which a digest is due; `nil` if there is none.
   ///
@@ -9,7 +9,7 @@ extension MachineWorker {
     if let comparison = self.comparison {
       return comparison.beginsPeriod(slice.chunk.run.timestamp, after: previous) ? slice.first : nil
     }
-    guard self.digestInterval > 0 else { return nil }
+    guard self.digestInterval > 0, self.stateCheck == nil else { return nil }
     let past = slice.first.rawValue % self.digestInterval
     // The sum cannot overflow: indices stay below 2^62, and the interval below 2^63.
     let index = past == 0 ? slice.first : slice.first + Int(self.digestInterval - past)
@@ -42,7 +42,8 @@ extension MachineWorker {
   /// returns `nil` while `kept`, the position that the machine had persisted, is ahead of
   /// `applied`, since the state is then not the one after that entry.
   func digest(_ applied: LogID?, kept: LogID?) -> StateDigest? {
-    guard self.digestInterval > 0, kept == nil, let index = applied?.index else { return nil }
+    guard self.digestInterval > 0, self.stateCheck == nil, kept == nil, let index = applied?.index
+    else { return nil }
     if let comparison = self.comparison { return comparison.begin(at: index, of: self.machine) }
     guard index.rawValue.isMultiple(of: self.digestInterval) else { return nil }
     return self.machine.digest().map { StateDigest(index: index, value: $0) }
@@ -54,16 +55,6 @@ extension MachineWorker {
       let digest = self.digest(position.applied, kept: position.persisted)
     else { return }
     report(.digested(digest))
-  }
-
-  /// Sets up a hosted node to hash each copy of its state in a short-lived task.
-  ///
-  /// Idle logs are not hashed, since a quiescent group sends no response that could carry the
-  /// digest.
-  func startComparisonOnDemand(_ report: @escaping @Sendable (Event) -> Void) {
-    self.comparison?.runOnDemand(on: self.backgroundThread(named: "raft-digest")) {
-      report(.digested($0))
-    }
   }
 
   /// Starts the tasks that hash copies of a `Codable` machine, and that look for an idle log.

@@ -40,7 +40,7 @@ extension MachineWorker {
     guard self.applying.inline != nil, self.queue.enter() else { return false }
     guard self.workerState.failure == nil, self.workerState.installs == installs,
       !self.isSuperseded(self.workerState.position.applied),
-      !self.hasStop(after: self.workerState.position.applied)
+      self.stateCheck?.isDiverged != true, !self.hasStop(after: self.workerState.position.applied)
     else {
       self.queue.leave()
       return false
@@ -144,7 +144,7 @@ extension MachineWorker {
     _ slice: EntrySlice, _ writers: [Writer], _ next: inout Int
   ) throws(NodeFailure) {
     let call: CallMeter.Call? = self.batchMeter?.begin(slice)
-    defer { call?.end(at: slice.lastLogID, count: slice.count, hasFailed: false) }
+    defer { call?.end(at: slice.lastLogID, count: self.commandCount(in: slice), hasFailed: false) }
     do {
       try self.applying.inline?(slice, writers, &next)
     } catch {

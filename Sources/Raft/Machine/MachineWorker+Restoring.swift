@@ -20,9 +20,14 @@ extension MachineWorker {
           return try await durability.recover(self.machine)
         }
       }
-      self.comparison = StateComparison(
+      let comparison = StateComparison(
         of: self.machine, initialStates: self.initialStates, clock: self.clock,
         aligningTo: kept == nil ? self.digestInterval : 0)
+      if let check = self.stateCheck {
+        check.start(with: self.machine, comparison, on: self.backgroundThread(named: "raft-digest"))
+      } else if self.hosting == nil {
+        self.comparison = comparison
+      }
       return (kept, objection.withLock { $0 })
     } catch {
       throw self.failure(of: "recover", error)

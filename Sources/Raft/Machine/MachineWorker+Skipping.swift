@@ -140,12 +140,15 @@ extension MachineWorker {
   func applyAroundStops(
     through last: LogIndex, _ position: inout Position, _ report: @Sendable (Event) -> Void
   ) async throws(NodeFailure) {
+    guard !self.holds(through: last, position) else { return }
     while let stop = self.stop(after: position.applied, through: last) {
       if position.applied.nextIndex < stop {
         try await self.applyStored(
           position.applied.nextIndex...LogIndex(stop.rawValue - 1), &position, report)
       }
-      guard !self.isSuperseded(position.applied) else { return }
+      guard !self.isSuperseded(position.applied), !self.holds(through: last, position) else {
+        return
+      }
       if self.stops.withLock({ $0.trial == stop && $0.listed[stop] == nil }) {
         let trials = await self.waitForTrial()
         defer { trials?.release() }

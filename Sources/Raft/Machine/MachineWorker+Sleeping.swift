@@ -58,7 +58,7 @@ extension MachineWorker.Job {
   fileprivate var needsDatabase: Bool? {
     switch self {
     case .apply(let items): items.contains { $0.slice.chunk.run.kind == .command }
-    case .applyStored, .install: true
+    case .applyStored, .install, .resume: true
     case .lend(let loan): loan.needsDatabase
     case .buildSnapshot, .abandon, .digestIfIdle: false
     case .sleep, .rest: nil

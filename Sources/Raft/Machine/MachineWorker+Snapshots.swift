@@ -17,11 +17,7 @@ extension MachineWorker {
 
     /// Writes the snapshot's content; it throws if an encoded value could not be read back.
     func write(to writer: any SnapshotWriter) async throws {
-      var sink = SnapshotSink(writer)
-      sink.writesLegacyEncoding = self.meta.needsLegacyEncoding
-      try await SnapshotEncoding.checking(writesLegacyEncoding: sink.writesLegacyEncoding) {
-        try await self.state.write(to: sink)
-      }
+      try await SnapshotEncoding.checking { try await self.state.write(to: SnapshotSink(writer)) }
     }
 
     func store(in store: any SnapshotStore) async throws -> any StoredSnapshot {
@@ -38,8 +34,7 @@ extension MachineWorker {
 
   /// Freezes the whole state.
   func freeze(as meta: SnapshotMeta) async throws -> Frozen {
-    let state = try await SnapshotEncoding.checking(writesLegacyEncoding: meta.needsLegacyEncoding)
-    {
+    let state = try await SnapshotEncoding.checking {
       try await self.initialStates.run { try await self.machine.freeze() }
     }
     return Frozen(state, as: meta)
@@ -54,21 +49,26 @@ extension MachineWorker {
     do { try durability.sync() } catch { throw .storage(error) }
     guard durability.holdsState else { return nil }
     // After a downgrade, an older release would send a mark to its peers as if it were the state.
-    return meta.needsLegacyEncoding ? nil : Frozen(durability.freezeMemory(), as: meta)
+    guard meta.membership.membership?.terms.allowsMarks == true else { return nil }
+    return Frozen(durability.freezeMemory(), as: meta)
   }
 
   /// Freezes the state, and starts a task that writes it to the snapshot store.
   ///
-  /// While a database has a large change staged, the snapshot is deferred, and tried again after
-  /// each job. A snapshot that cannot be built is reported, and the node continues.
+  /// While a database has a large change staged or the state is being checked, the snapshot is
+  /// deferred, and tried again after each job. A snapshot that cannot be built is reported, and the node continues.
   func buildSnapshot(
     _ position: Position, _ group: inout DiscardingTaskGroup,
     _ report: @escaping @Sendable (Event) -> Void
   ) async throws(NodeFailure) {
     self.workerState.isSnapshotDeferred =
       (self.durability?.store as? any SleepingStore)?.hasStagedChange == true
+      || self.stateCheck?.defersSnapshot() == true
     guard !self.workerState.isSnapshotDeferred else { return }
-    guard let meta = position.snapshotMeta else { return report(.input(.snapshotBuildFailed)) }
+    // A snapshot of a state that contradicts the log would replace the entries that lead to the right one.
+    guard let meta = position.snapshotMeta, self.stateCheck?.isDiverged != true else {
+      return report(.input(.snapshotBuildFailed))
+    }
     let frozen: Frozen
     let mark: Frozen?
     do { mark = try self.mark(as: meta) } catch {
@@ -89,8 +89,8 @@ extension MachineWorker {
     group.addTask(executorPreference: self.backgroundThread(named: "raft-freeze")) {
       defer {
         self.builds.wrappingSubtract(1, ordering: .releasing)
-        // An empty job wakes the worker, so that it sees that the build has ended.
-        if self.hosting != nil { self.add(.lend(MachineAccess(lend: {}, reject: {}))) }
+        // The worker of a quiescent group ends its task when it sees that the build has ended.
+        if self.hosting != nil { self.wake() }
       }
       do {
         let permit = try await self.hosting?.host.snapshotBuilds.acquire()
@@ -142,11 +142,5 @@ extension MachineWorker.Position {
   var snapshotMeta: SnapshotMeta? {
     guard let applied = self.applied, self.persisted == nil else { return nil }
     return SnapshotMeta(lastLogID: applied, membership: self.membership, timestamp: self.timestamp)
-  }
-}
-
-extension SnapshotMeta {
-  fileprivate var needsLegacyEncoding: Bool {
-    self.membership.membership?.terms.needsLegacyEncoding ?? true
   }
 }

@@ -15,6 +15,8 @@ extension MachineWorker {
     var found = await self.storedEntries(
       from: position.applied.nextIndex, through: range.upperBound)
     var unseen = position.applied.nextIndex
+    self.stateCheck?.setReplaying(true)
+    defer { self.stateCheck?.setReplaying(false) }
     while position.applied.nextIndex <= range.upperBound, !self.isSuperseded(position.applied) {
       let next = position.applied.nextIndex
       let slices: [EntrySlice]
@@ -33,10 +35,32 @@ extension MachineWorker {
         self.machine.preview(slices.compactMap { $0.clamped(from: unseen, through: last) })
       }
       unseen = await self.preview(from: max(unseen, last.next), for: last, of: range)
+      await self.foreseeDigests(in: slices, endingAt: last)
       for slice in slices { try await self.apply(slice, &position, report) }
-      try self.commitAndReport(position, slices.reduce(0) { $0 + $1.byteCount }, report)
+      // Reads wait for the report of the last entry, so none of them sees a replay that went wrong.
+      if last == range.upperBound { await self.stateCheck?.settle() }
+      let isHeld: Bool = self.holds(through: range.upperBound, position)
+      if !isHeld || self.durability != nil {
+        try self.commitAndReport(position, slices.reduce(0) { $0 + $1.byteCount }, report)
+      }
+      guard !isHeld else { return }
       found = await following
     }
+  }
+
+  /// Shows the state's check the digests for the requests among these entries.
+  private func foreseeDigests(in slices: [EntrySlice], endingAt last: LogIndex) async {
+    guard let check = self.stateCheck else { return }
+    var entries: [ComparisonEntry] = slices.flatMap(self.machine.comparisons(in:))
+    // A state that cannot be copied needs the digest at its request, which is often the stored commit position.
+    let end = LogIndex(self.lastStored.load(ordering: .relaxed))
+    if check.hashesAtRequest, entries.last == .request, last < end,
+      let following = try? await self.logStore.entries(
+        from: last.next, through: end, byteLimit: 1 << 20)
+    {
+      entries += following.flatMap(self.machine.comparisons(in:)).prefix(1)
+    }
+    for case .digest(let digest) in entries { check.foresee(digest) }
   }
 
   /// Lets the machine look ahead at later entries, until it knows enough to apply through `last`.

@@ -20,6 +20,8 @@ final class MachineWorker: Sendable {
     case buildSnapshot
     /// Restore a snapshot.
     case install(any StoredSnapshot)
+    /// End a divergence with the snapshot of another replica, or for `nil` with the present state.
+    case resume((any StoredSnapshot)?)
     /// Notify the writers of entries from this index on that the outcome is unknown.
     case abandon(from: LogIndex)
     /// Give the application access to the machine.
@@ -62,8 +64,10 @@ final class MachineWorker: Sendable {
     var installs: UInt64 = 0
     /// How many bytes of entries the worker has applied and reported to the core.
     var byteCount: UInt64 = 0
-    /// Whether a snapshot waits until the database has finished a large change.
+    /// Whether a snapshot waits until the database has finished a large change, or the state is checked.
     var isSnapshotDeferred = false
+    /// The last entry that waits because the replica has diverged.
+    var heldThrough: LogIndex?
   }
 
   let machine: any UntypedMachine
@@ -85,6 +89,11 @@ final class MachineWorker: Sendable {
   let initialStates = InitialStates()
   /// Computes the digests of a `Codable` machine that provides none; set before the node runs.
   @exclusivity(unchecked) nonisolated(unsafe) var comparison: StateComparison?
+  /// Checks the state against the digests in the log; a server sets it before the node runs.
+  @exclusivity(unchecked) nonisolated(unsafe) var stateCheck: StateCheck?
+  /// Until when the snapshot of an orderly stop may be written; `nil` if none is wanted.
+  let lastSnapshotDeadline = Guarded<Instant?>(nil)
+  let omitsLastSnapshot = Atomic(false)
   /// The node's connection to its host, if it has one; set before the node runs.
   @exclusivity(unchecked) nonisolated(unsafe) var hosting: HostedNode?
   /// Times the replica's operations and queries; a server sets it before the node runs.
@@ -169,10 +178,19 @@ final class MachineWorker: Sendable {
     self.purged.store(index.next.rawValue, ordering: .releasing)
   }
 
-  /// Lets the serving task end because the group has become quiescent.
+  /// Frees memory, and lets the serving task end, because the group has become quiescent.
   ///
   /// A task that starts later checks for quiescence itself.
-  func rest() { if self.isServing.load(ordering: .sequentiallyConsistent) { self.add(.rest) } }
+  func rest() {
+    if self.enterForReading() {
+      self.machine.rest()
+      self.leave()
+    }
+    if self.isServing.load(ordering: .sequentiallyConsistent) { self.add(.rest) }
+  }
+
+  /// Adds an empty job, after which the worker looks again at what it waits for.
+  func wake() { self.add(.lend(MachineAccess(lend: {}, reject: {}))) }
 
   /// Closes the queue to new jobs; the waiting ones are still done.
   func close() {
@@ -205,10 +223,11 @@ final class MachineWorker: Sendable {
     }
     self.workerState.position = start
     if self.workerState.failure == nil { self.reportDigest(start, report) }
+    // A snapshot may have commands that no digest covers. A later request in the log ends that doubt.
+    if snapshot != nil, self.durability == nil { self.stateCheck?.noteCommand() }
     self.holder.endStart()
     guard self.hosting != nil else { return await self.serve(report) }
     self.endUse(for: nil)
-    self.startComparisonOnDemand(report)
     // A task retains its peak stack memory. So each period of activity gets a new task, and a
     // quiescent group uses little memory.
     while await self.queue.waitForJob() {
@@ -217,7 +236,6 @@ final class MachineWorker: Sendable {
       self.isServing.store(false, ordering: .sequentiallyConsistent)
     }
     self.machine.close()
-    self.comparison?.close()
   }
 
   /// Does jobs until the queue is closed, or on a host until the group is quiescent and has none.
@@ -273,7 +291,7 @@ final class MachineWorker: Sendable {
     case .buildSnapshot: report(.input(.snapshotBuildFailed))
     case .install(let snapshot):
       report(.workerReport(.snapshotInstalled(through: snapshot.meta.lastLogID)))
-    case .applyStored, .abandon, .lend, .digestIfIdle, .sleep, .rest: break
+    case .applyStored, .resume, .abandon, .lend, .digestIfIdle, .sleep, .rest: break
     }
   }
 
@@ -284,7 +302,7 @@ final class MachineWorker: Sendable {
       loan.reject()
     case .apply(let items):
       for item in items { self.machine.reject(item.writers, .outcomeUnknown) }
-    case .applyStored, .buildSnapshot, .install, .abandon, .digestIfIdle, .sleep, .rest:
+    case .applyStored, .buildSnapshot, .install, .resume, .abandon, .digestIfIdle, .sleep, .rest:
       break
     }
   }
@@ -311,6 +329,9 @@ final class MachineWorker: Sendable {
       report(.workerReport(.snapshotInstalled(through: snapshot.meta.lastLogID)))
       self.reportDigest(position, report)
       self.endWait(before: position, report)
+      await self.noteInstalled(at: position, report)
+    case .resume(let snapshot):
+      try await self.resume(with: snapshot, &position, report)
     case .abandon(let index):
       self.machine.abandon(from: index)
     case .lend(let loan):
@@ -330,7 +351,7 @@ final class MachineWorker: Sendable {
     let last = items.last?.slice.last ?? 0
     // After a wait at a stop, earlier entries may still have to be read from the log store.
     let isInTurn = items.first?.slice.first == position.applied.nextIndex
-    guard !self.isSuperseded(position.applied), isInTurn,
+    guard !self.isSuperseded(position.applied), isInTurn, self.stateCheck?.isDiverged != true,
       self.stop(after: position.applied, through: last) == nil
     else {
       self.reject(.apply(items))
@@ -368,6 +389,11 @@ final class MachineWorker: Sendable {
     report(.workerReport(.applied(through: applied, byteCount: byteCount)))
   }
 
+  /// The number of entries that count as calls.
+  func commandCount(in slice: EntrySlice) -> Int {
+    slice.count - self.machine.comparisons(in: slice).count
+  }
+
   /// Subtracts a batch from the backlog.
   private func forget(_ item: LogTail.Item) {
     self.backlog.wrappingSubtract(item.slice.memoryByteCount, ordering: .relaxed)
@@ -403,7 +429,9 @@ final class MachineWorker: Sendable {
       if let kept = position.persisted { try self.durability?.replay(slice, through: kept.index) }
       if let news {
         let call: CallMeter.Call? = self.batchMeter?.begin(news)
-        defer { call?.end(at: news.lastLogID, count: news.count, hasFailed: false) }
+        defer {
+          call?.end(at: news.lastLogID, count: self.commandCount(in: news), hasFailed: false)
+        }
         try await self.applying.waiting(news)
       }
     } catch {

@@ -29,9 +29,15 @@ package struct OfflineReplay<Machine: StateMachine>: Sendable {
 
   private var worker: MachineWorker { self.node.core.worker }
 
-  package init(_ machine: Machine, transport: any Transport) throws(ConfigurationError) {
+  /// - Parameters:
+  ///   - machine: The machine in its initial state.
+  ///   - transport: It is never used.
+  ///   - checksDigests: Whether the replay fails if its state contradicts a digest in the entries.
+  package init(_ machine: Machine, transport: any Transport, checksDigests: Bool)
+    throws(ConfigurationError)
+  {
     var configuration = Configuration()
-    configuration.digestInterval = 0
+    if !checksDigests { configuration.digestInterval = 0 }
     self.node = try RaftNode(
       id: 0, machine: machine, logStore: self.store, snapshotStore: self.store,
       transport: transport,
@@ -77,13 +83,19 @@ package struct OfflineReplay<Machine: StateMachine>: Sendable {
     if let waiting { self.worker.applyStored(next...waiting) }
   }
 
-  /// Waits for the entries that are being applied, and looks at the machine.
+  /// Waits for the entries that are being applied, and looks at the machine unless it contradicts a digest.
   package func withMachine<Value: Sendable>(
     _ body: @escaping @Sendable (Machine, _ applied: LogID?, Timestamp) -> Value
   ) async throws(NodeFailure) -> Value {
-    do { return try await self.node.withPosition(body) } catch {
+    let value: Value
+    do { value = try await self.node.withPosition(body) } catch {
       throw self.failure.current ?? .storage(error)
     }
+    guard let divergence = self.node.stateCheck?.divergence else { return value }
+    throw .stateMachine(
+      "after entry \(divergence.index), the replay gives another state than the servers had: a build has changed what "
+        + "an operation does, or one is not deterministic. Replay with the build that wrote the log, or pass "
+        + "'acceptsDifferences: true' to take this state")
   }
 
   /// The state as of the last applied entry.

@@ -38,7 +38,7 @@ public protocol StateMachine: Sendable {
 
   /// The newest version of the machine that this build supports, from 1, the default, to 65,535.
   ///
-  /// Increase it whenever commands, the state or the effect of a command change. A build supports
+  /// Increase it whenever commands or the effect of a command change. A build supports
   /// all earlier versions too: ``ApplyContext/version`` says which one applies. See
   /// `docs/guide/upgrading.md`.
   static var version: Int { get }
@@ -126,10 +126,10 @@ public protocol StateMachine: Sendable {
   ///
   /// Equal states must have equal digests on every server, in every process and after
   /// ``restore(from:reading:)``. So compute it from the state's bytes, not with Swift's `Hasher`.
-  /// The node reads it every ``Configuration/digestInterval`` entries, between two commands, so it
-  /// must be cheap: update it with every change.
+  /// A server reads it every second, and a bare node every ``Configuration/digestInterval`` entries,
+  /// between two commands. So it must be cheap: update it with every change.
   ///
-  /// With digests, a leader finds replicas whose states differ; see ``StateDivergence``.
+  /// Digests show which replicas have another state; see ``StateDivergence``.
   ///
   /// A `Codable` machine needs none: with the default, the node hashes a copy of it from time to
   /// time. Implement this property to return `nil` to prevent that. A wrapper forwards it.

@@ -7,6 +7,12 @@ protocol UntypedMachine: AnyObject, Sendable {
   var hasCostlyCoding: Bool { get }
   /// Whether the node can apply a log with envelopes.
   var acceptsEnvelopes: Bool { get }
+  /// The last entry whose command the machine has applied in this process.
+  var lastCommand: LogIndex? { get }
+  /// Frees memory that only a busy machine needs.
+  func rest()
+  /// Those of these entries that belong to comparisons of the state; for any thread.
+  func comparisons(in slice: EntrySlice) -> [ComparisonEntry]
   /// Creates what a durable machine needs; `nil` for any other.
   func makeDurablePart() -> DurablePart?
   /// Applies the following entries under the versions of this membership.

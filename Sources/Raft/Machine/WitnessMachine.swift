@@ -13,6 +13,9 @@ final class WitnessMachine: UntypedMachine {
   var version: Int { self.writers.version }
   var acceptsEnvelopes: Bool { true }
   var hasCostlyCoding: Bool { self.writers.hasCostlyCoding }
+  var lastCommand: LogIndex? { nil }
+  func rest() {}
+  func comparisons(in slice: EntrySlice) -> [ComparisonEntry] { [] }
   func makeDurablePart() -> DurablePart? { nil }
   func adopt(_ terms: Membership.Terms) {}
   func nameOfCommand(in slice: EntrySlice) -> String? { nil }

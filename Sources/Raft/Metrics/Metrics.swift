@@ -90,8 +90,10 @@ public struct Metrics: Hashable, Sendable {
   /// On a leader: why failing peers reject its messages, in words, whatever the kind of the rejection.
   package var rejectionReasons: [NodeID: String] = [:]
 
-  /// On a leader: the replicas whose states differ from those of others after the same entry,
-  /// sorted by id; empty on other nodes.
+  /// The replicas whose states differ from those of others after the same entry, sorted by id.
+  ///
+  /// A bare node has those that it knows as the leader. The node of a server has its own last difference
+  /// since its start, also after it has taken the state of another replica.
   public var divergences: [StateDivergence]
 
   /// On a leader: the members whose wall clocks are wrong, itself included, sorted by id; empty on

@@ -214,12 +214,12 @@ public struct Configuration: Hashable, Sendable {
   /// responded within ``electionTimeoutMax``. A voter that lacks many entries may be needed for a
   /// quorum before it can help to commit.
   public var promotionLag = 100
-  /// The replicas compare their states after each entry whose index is a multiple of this number;
+  /// Bare nodes compare their states after each entry whose index is a multiple of this number;
   /// default 256, 0 for never.
   ///
   /// Use the same number on all nodes; with different ones, states are compared at common
-  /// multiples. A `Codable` machine without a ``StateMachine/digest`` is compared by time instead,
-  /// unless this is 0; see `docs/guide/state.md`.
+  /// multiples. Servers, and `Codable` machines without a ``StateMachine/digest``, are compared by
+  /// time instead, unless this is 0; see `docs/guide/state.md`.
   public var digestInterval = 256
   /// How many entries a ``SynchronousStateMachine`` applies at most in one turn of the core,
   /// without a change of tasks; default 16,384, 0 for none.

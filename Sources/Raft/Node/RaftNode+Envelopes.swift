@@ -42,10 +42,15 @@ extension RaftNode {
 
   /// Lets this leadership append envelopes, or returns the members that may not understand them.
   ///
+  /// - Parameters:
+  ///   - leadership: This node's leadership.
+  ///   - undoing: Whether operations that fail are to be undone from now on.
   /// - Throws: ``WriteError/noQuorum`` also if it has to be tried again later.
-  package func allowEnvelopes(as leadership: LeaderID) async throws(WriteError) -> [NodeID] {
+  package func allowEnvelopes(as leadership: LeaderID, undoing: Bool = false)
+    async throws(WriteError) -> [NodeID]
+  {
     try await withUnsafeContinuation {
-      self.core.send(EnvelopesRequest(leadership: leadership, reply: $0))
+      self.core.send(EnvelopesRequest(leadership: leadership, undoing: undoing, reply: $0))
     }.get()
   }
 
@@ -87,6 +92,7 @@ extension RaftCore {
 
 private struct EnvelopesRequest: Request {
   let leadership: LeaderID
+  let undoing: Bool
   let reply: Reply<[NodeID], WriteError>
 
   func begin(in driver: inout EngineDriver) {
@@ -95,17 +101,27 @@ private struct EnvelopesRequest: Request {
 
   private func lacking(_ driver: inout EngineDriver) -> [NodeID]? {
     guard driver.engine.leadership == self.leadership, driver.acceptsWrites() else { return nil }
-    if driver.engine.effective?.terms.hasEnvelopes == true { return [] }
+    if self.isFulfilled(by: driver.engine.effective) { return [] }
+    if driver.engine.effective?.terms.hasEnvelopes == true { return self.propose(&driver) }
     // A new leader first learns which libraries its peers have.
     let lacking = driver.engine.membersWithoutEnvelopes
     let isAwaited = driver.engine.lead?.progress.contains {
       $0.support == nil && ($0.fault == nil || lacking.contains($0.id))
     }
     guard isAwaited != true || !driver.expectsFirstResponses() else { return nil }
-    guard lacking.isEmpty else { return lacking }
-    driver.step(.envelopesWanted)
+    return lacking.isEmpty ? self.propose(&driver) : lacking
+  }
+
+  private func propose(_ driver: inout EngineDriver) -> [NodeID]? {
+    driver.step(.envelopesWanted(undoing: self.undoing))
     driver.execute()
-    return driver.engine.effective?.terms.hasEnvelopes == true ? [] : nil
+    return self.isFulfilled(by: driver.engine.effective) ? [] : nil
+  }
+
+  /// A joint membership may last long, and writes do not wait for its end only to be undone.
+  private func isFulfilled(by membership: Membership?) -> Bool {
+    guard let membership, membership.terms.hasEnvelopes else { return false }
+    return !self.undoing || membership.terms.undoesFailures || membership.isJoint
   }
 
   func respond(_ response: Response, in driver: inout EngineDriver) {

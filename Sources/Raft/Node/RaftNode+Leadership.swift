@@ -73,7 +73,7 @@ extension RaftNode {
       _ policy: ReadPolicy = .readIndex, _ body: @escaping @Sendable (Machine) -> Value
     ) async throws(ReadError) -> Value {
       try await self.node.linearizableRead(policy, boundTo: self.leaderID)
-      return try await self.node.read(body)
+      return try await self.node.inspect(body)
     }
 
     /// Changes the members or the voters of the cluster under this leadership; see

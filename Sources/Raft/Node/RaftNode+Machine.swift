@@ -5,12 +5,14 @@ extension RaftNode {
   /// Calls the body with the machine, between two applied commands, and returns the body's result.
   ///
   /// The body should be quick, since no command is applied meanwhile. It runs on the calling thread
-  /// if the machine is idle, else on the machine's worker. The state may be old; call
-  /// ``linearizableRead(_:)`` first if it must not be.
+  /// if the machine is idle, else on the machine's worker.
+  ///
+  /// The state may be old. Unlike a local read, this call also gives out a state that a problem of
+  /// the replica withholds from the application.
   ///
   /// - Throws: ``ReadError/stopped(_:)`` if the node does not run, ``ReadError/witness`` if it is a
   ///   witness and has no state, ``ReadError/noQuorum(heard:)`` if peers must repair it first.
-  public func read<Value: Sendable>(
+  package func inspect<Value: Sendable>(
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ReadError) -> Value {
     await self.yieldAfterManyReads()
@@ -80,7 +82,10 @@ extension RaftNode {
     let box = self.box
     return try await self.lend { (resume: @escaping @Sendable (Value?) -> Void) in
       MachineWorker.MachineAccess(
-        lend: { resume(await body(&box.machine)) }, reject: { resume(nil) })
+        lend: {
+          box.actions?.undo = nil
+          resume(await body(&box.machine))
+        }, reject: { resume(nil) })
     }
   }
 

@@ -33,13 +33,19 @@ extension RaftNode {
     with members: [Member], cluster: ClusterID? = nil,
     leadershipRule: LeadershipRule = .manyPerTerm
   ) async throws(BootstrapError) {
+    try await self.bootstrap(
+      with: members, terms: Membership.Terms(cluster: cluster, leadershipRule: leadershipRule))
+  }
+
+  /// Bootstraps a cluster with these terms; all members must support their version of the machine.
+  package func bootstrap(with members: [Member], terms: Membership.Terms)
+    async throws(BootstrapError)
+  {
+    var terms = terms
+    terms.largestPromise = self.configuration.engine.promise
     let membership: Membership
     do {
-      membership = try Membership(
-        voters: members,
-        terms: Membership.Terms(
-          cluster: cluster, leadershipRule: leadershipRule,
-          largestPromise: self.configuration.engine.promise))
+      membership = try Membership(voters: members, terms: terms)
     } catch {
       throw .invalid(error)
     }

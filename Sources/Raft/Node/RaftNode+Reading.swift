@@ -1,9 +1,24 @@
 extension RaftNode {
+  /// Calls the body with the machine as soon as that shows every write that was acknowledged before
+  /// the call, and returns the body's result; any replica can do it.
+  ///
+  /// ```swift
+  /// let count = try await node.read { $0.count }
+  /// ```
+  /// This is ``read(_:_:)`` with ``ReadConsistency/linearizable``, so it needs a leader with a quorum.
+  ///
+  /// - Throws: ``ReadError``, as ``read(_:_:)`` does.
+  public func read<Value: Sendable>(
+    _ body: @escaping @Sendable (Machine) -> Value
+  ) async throws(ReadError) -> Value {
+    try await self.read(.linearizable, body)
+  }
+
   /// Calls the body with the machine as soon as that is as current as wanted, and returns the
   /// body's result; any replica can do it.
   ///
   /// ```swift
-  /// let count = try await node.read(.linearizable) { $0.count }
+  /// let count = try await node.read(.local) { $0.count }
   /// ```
   /// With ``ReadConsistency/linearizable`` a leader confirms that it still leads. Any other node
   /// requests a read index from the leader, and waits until its own machine has applied it. If
@@ -15,12 +30,14 @@ extension RaftNode {
   ///   - body: Reads the machine; it should be quick, since no command is applied meanwhile. If it
   ///     throws, so does the call, whose error type is then `any Error`.
   /// - Throws: ``ReadError``. With ``ReadError/notLeader(_:)``, ask the hinted leader: this node
-  ///   could not reach it, lags behind it, or the leader runs a version without such reads.
+  ///   could not reach it, lags behind it, or the leader runs a version without such reads. The
+  ///   error is ``ReadError/stopped(_:)`` if the node does not run, and ``ReadError/witness`` if it
+  ///   has no state.
   public func read<Value: Sendable>(
     _ consistency: ReadConsistency, _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ReadError) -> Value {
     try await self.reach(consistency)
-    return try await self.read(body)
+    return try await self.inspect(body)
   }
 
   /// Returns when the machine is as current as wanted; a leader waits for it until `end`.
@@ -61,7 +78,7 @@ extension RaftNode {
   }
 
   /// Returns as soon as this node's machine shows everything that any leader acknowledged before
-  /// the call; a read that follows is linearizable (thesis §6.4).
+  /// the call; a local read that follows is linearizable (thesis §6.4).
   ///
   /// - Parameter policy: How the leader makes sure that it still leads.
   /// - Throws: ``ReadError``; the call succeeds only on a leader with quorum contact.
@@ -124,7 +141,7 @@ extension RaftNode {
 // The variants for a body that throws. They are disfavored, so that other bodies keep the typed
 // errors, and hidden from the documentation, so that links to `read` stay unambiguous.
 extension RaftNode {
-  /// Reads the machine as it is, with a body whose error reaches the caller.
+  /// Reads the machine linearizably, with a body whose error reaches the caller.
   @_disfavoredOverload @_documentation(visibility: internal)
   public func read<Value: Sendable>(_ body: @escaping @Sendable (Machine) throws -> Value)
     async throws -> Value

@@ -88,7 +88,7 @@ extension RaftNode {
   /// leader after it reported as committed; call it once after a start.
   ///
   /// Entries that turn out never to have been committed are left out. Before this returns,
-  /// ``read(_:)`` may show an older state than before the restart.
+  /// a local read may show an older state than before the restart.
   ///
   /// - Returns: The metrics that meet this condition.
   /// - Throws: ``WaitError`` if no leader sends a message or the log is not applied in time.

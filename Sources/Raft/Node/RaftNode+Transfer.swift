@@ -27,9 +27,14 @@ extension RaftNode {
     to target: NodeID?, within limit: Duration?, boundTo leadership: LeaderID?
   ) async throws(TransferError) -> NodeID {
     let clock = self.core.clock
-    let limit = limit ?? self.configuration.effectiveTransferTimeout
+    var limit = limit ?? self.configuration.effectiveTransferTimeout
     let deadline = clock.now()
       .advanced(byNanoseconds: (limit + self.configuration.electionTimeoutMax).nanoseconds)
+    if let check = self.stateCheck, check.isDue, target != self.id {
+      let start: Instant = clock.now()
+      await check.logDigestBeforeHandover(within: limit / 2)
+      limit -= min(clock.now() - start, limit / 2)
+    }
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<NodeID, TransferError>, Never>) in
       self.core.send(

@@ -9,6 +9,8 @@ extension RaftNode {
   /// - Throws: ``WriteError``; ``WriteError/unsupportedVersion(_:)`` names the members that lack
   ///   the version.
   public func raiseMachineVersion(to version: Int = Machine.version) async throws(WriteError) {
+    // The replay may yet contradict a digest, and the former build must then be able to take over.
+    if !self.metrics.hasCaughtUp { _ = try await self.writeBarrier() }
     while true {
       let leadership = try await withUnsafeContinuation {
         self.core.send(VersionRequest(version: max(version, 1), reply: $0))

@@ -17,8 +17,10 @@ struct ProblemList {
   ///
   /// A node that joins also replays memberships without it, which must not count as its removal.
   fileprivate var wasMember = false
-  /// Whether the task of a ``StateAudit`` exists.
-  var isAuditing = false
+  /// Whether the task exists that fetches the state of another replica.
+  var isHealing = false
+  /// How this replica has last contradicted its log in this process; it stays known, since its cause remains.
+  var divergence: StateDivergence?
   /// Whether a write went to a log file that no longer exists; only a restart ends that problem.
   var isLogLost = false
 }
@@ -26,14 +28,14 @@ struct ProblemList {
 extension EngineDriver {
   /// Restores the problems that the previous process saved, before the first turn.
   ///
-  /// It also asks the server whether this data may be a copy, and holds the node if so.
-  mutating func restore(_ stored: [ReplicaProblem], wasMember: Bool) throws(StorageError) {
+  /// It also asks the server whether this data may be a copy, and holds the node if so. `start` is the
+  /// last entry in the state with which the machine starts.
+  mutating func restore(_ stored: [ReplicaProblem], wasMember: Bool, from start: LogID?)
+    throws(StorageError)
+  {
     self.problems.saved = stored
     self.problems.wasMember = wasMember
-    // With digests switched off, nothing could end a divergence, so it is dropped.
-    var problems = stored.filter {
-      $0.kind != .diverged || self.core.configuration.digestInterval > 0
-    }
+    var problems = stored.filter { $0.kind != .diverged || self.resumeHealing($0, from: start) }
     if case .lost(let last)? = stored[.rolledBack]?.evidence { self.engine.lostThrough = last }
     if let supervision = self.core.setup.withLock({ $0.supervision }),
       let membership = self.engine.effective
@@ -83,7 +85,6 @@ extension EngineDriver {
       self.core.log(.notice, "replica is in service again", [:])
     }
     self.saveProblems()
-    if problems[.diverged] != nil { self.startAudit() }
   }
 
   /// Updates the problems `copy` and `rolledBack`, whose state the engine learns from messages.

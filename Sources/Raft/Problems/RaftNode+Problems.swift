@@ -18,6 +18,11 @@ extension Metrics {
     return problems.ranked
   }
 
+  /// Describes the difference that a server's replica has had, once that no longer keeps it out of service.
+  package var pastDivergences: [String] {
+    self.reportedProblems[.diverged] == nil ? self.divergences.map { "earlier, \($0)" } : []
+  }
+
   /// The last applied position, or why subscribers must not wait for a further one.
   package var subscriberProgress: Result<LogID?, ReplicaProblem> {
     self.problems.withholding(.subscribers).map { .failure($0) } ?? .success(self.applied)

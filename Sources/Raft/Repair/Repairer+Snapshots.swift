@@ -46,13 +46,7 @@ extension Repairer {
       let rule = meta.membership.membership?.terms.leadershipRule ?? .manyPerTerm
       try await self.adopt(Vote(leader: meta.lastLogID.leader, isCommitted: true), by: rule)
       try await self.adopt(response.vote, by: rule)
-      let writer = try await self.core.beginSnapshot(announcedAs: meta)
-      do throws(StorageError) {
-        try await self.copy(meta, beginningWith: piece, from: peer, to: writer)
-        _ = try await writer.commit()
-      } catch {
-        await writer.abandon()
-        guard error.kind == .corrupted || error.kind == .missing else { throw error }
+      guard try await self.receive(meta, beginningWith: piece, from: peer) != nil else {
         return false
       }
       self.state.withLock {
@@ -62,6 +56,21 @@ extension Repairer {
         "the snapshot through entry \(meta.lastLogID)", by: "fetched from node \(response.node)",
         byteCount: Int(clamping: meta.byteCount))
       return true
+    }
+  }
+
+  /// Fetches the rest of a peer's snapshot, and stores it; `nil` if the transfer fails.
+  func receive(_ meta: SnapshotMeta, beginningWith piece: [UInt8], from peer: RepairOptions.Peer)
+    async throws(StorageError) -> (any StoredSnapshot)?
+  {
+    let writer = try await self.core.beginSnapshot(announcedAs: meta)
+    do throws(StorageError) {
+      try await self.copy(meta, beginningWith: piece, from: peer, to: writer)
+      return try await writer.commit()
+    } catch {
+      await writer.abandon()
+      guard error.kind == .corrupted || error.kind == .missing else { throw error }
+      return nil
     }
   }
 
@@ -89,15 +98,7 @@ extension Repairer {
     guard vote != own, rule.allows(vote, after: own) else {
       return
     }
-    let result = Promise<StorageError?>()
-    let completion = IOCompletion(io: IOID(sequence: 0, vote: vote, logID: nil)) {
-      result.fulfill($1)
-    }
-    if self.core.logStore.save(vote, completion: completion) == .pending,
-      let error = await result.value() ?? .storeClosed
-    {
-      throw error
-    }
+    try await self.core.logStore.saveDurably(vote)
     self.state.withLock { $0.stored?.vote = vote }
   }
 }

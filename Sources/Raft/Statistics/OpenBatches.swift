@@ -16,12 +16,15 @@ struct OpenBatches {
   /// Forgets the batches of a leadership that has ended.
   mutating func abandon() { self.uncommitted = Deque() }
 
-  mutating func committed(through last: LogIndex, at now: Instant, _ monitor: WriteMonitor) {
+  /// Notes a commit; `isTimed` says whether the time of applying its entries is recorded.
+  mutating func committed(
+    through last: LogIndex, isTimed: Bool = true, at now: Instant, _ monitor: WriteMonitor
+  ) {
     while let batch = self.uncommitted.first, batch.last <= last {
       self.uncommitted.removeFirst()
       monitor.record(.commit, from: batch.since, to: now, writeCount: batch.count)
     }
-    if self.unapplied.count < Self.countMax { self.unapplied.append((last, now)) }
+    if isTimed, self.unapplied.count < Self.countMax { self.unapplied.append((last, now)) }
   }
 
   mutating func applied(through last: LogIndex, at now: Instant, _ monitor: WriteMonitor) {

@@ -23,6 +23,10 @@
 public protocol LogStore: AnyObject, Sendable {
   /// Reads what the store holds; called once, before any other method except ``close()``.
   ///
+  /// The result may include writes that a killed process left readable, but not durable. They precede
+  /// all new writes in the sequence. The node saves the vote again and waits for it, before it relies
+  /// on them.
+  ///
   /// - Throws: ``StorageError``, and the node does not start. The kind is
   ///   ``StorageError/Kind/corrupted`` if anything that was durable has changed.
   func load() async throws(StorageError) -> StoredLog

@@ -36,8 +36,8 @@ package enum CorruptionFinding: Sendable {
 /// A log store that keeps working with corrupt entries, and takes intact copies of them.
 ///
 /// A gap is reported only if its log IDs and the vote are certain. Any other corruption is an error,
-/// as in every ``LogStore``.
-package protocol RepairableLogStore: LogStore {
+/// as in every ``LogStore``. Its recovery syncs what it has found.
+package protocol RepairableLogStore: SyncingLogStore {
   /// Lets ``LogStore/load()`` succeed with gaps; call it first. Without it, nothing is repaired.
   ///
   /// The closure is called on any thread, once for each finding, and must not block.

@@ -1,8 +1,6 @@
 /// Takes the bytes of a frozen state.
 public struct SnapshotSink: Sendable {
   private let writer: any SnapshotWriter
-  /// Whether values are written so that the releases 0.1.0 and 0.2.0 can read them.
-  package var writesLegacyEncoding = false
   /// How many bytes are collected for one write.
   package var pieceBytes = 1 << 16
 
@@ -26,7 +24,7 @@ public struct SnapshotSink: Sendable {
   /// - Throws: ``StorageError``, of kind ``StorageError/Kind/closed`` if the node stops; or
   ///   `EncodingError` if a value cannot be encoded.
   public func write(_ body: (inout PayloadWriter) throws -> Void) async throws {
-    var payload = self.makeWriter()
+    var payload = PayloadWriter()
     try body(&payload)
     try await self.write(payload.checked())
   }
@@ -45,22 +43,15 @@ public struct SnapshotSink: Sendable {
   public func write<Elements: Sequence>(
     each elements: Elements, _ body: (inout PayloadWriter, Elements.Element) throws -> Void
   ) async throws {
-    var payload = self.makeWriter()
+    var payload = PayloadWriter()
     for element in elements {
       try body(&payload, element)
       if payload.buffer.count >= self.pieceBytes {
         try await self.write(payload.checked())
-        payload = self.makeWriter()
+        payload = PayloadWriter()
       }
     }
     if !payload.buffer.isEmpty { try await self.write(payload.checked()) }
-  }
-
-  /// An empty writer for bytes of this snapshot.
-  package func makeWriter() -> PayloadWriter {
-    var writer = PayloadWriter()
-    writer.writesLegacyEncoding = self.writesLegacyEncoding
-    return writer
   }
 }
 

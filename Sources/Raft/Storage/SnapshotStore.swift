@@ -5,6 +5,9 @@
 public protocol SnapshotStore: AnyObject, Sendable {
   /// The newest complete snapshot; `nil` if there is none.
   ///
+  /// It must be durable, also if a process was killed while it committed it: the node purges the log
+  /// through it.
+  ///
   /// - Throws: ``StorageError``. A starting node then stops; a node that wants to send the snapshot
   ///   tries again.
   func latest() async throws(StorageError) -> (any StoredSnapshot)?

@@ -63,11 +63,7 @@ extension RaftCore {
     else { return start }
     // With snapshots turned off, the machine and the snapshot store may not support them, and the
     // log is the only copy of the data.
-    let policy = self.configuration
-    guard
-      recovery.snapshot != nil || policy.snapshotAfter != nil || policy.snapshotAfterBytes != nil
-        || policy.snapshotInterval != nil
-    else {
+    guard recovery.snapshot != nil || self.configuration.buildsSnapshots else {
       self.warnOfReusedIndexes("snapshots are turned off")
       return start
     }
@@ -79,6 +75,12 @@ extension RaftCore {
       // apply it.
       guard self.worker.workerState.pause == nil else { return start }
       throw error
+    }
+    // The replay has stopped at the difference, and a snapshot would replace the entries that lead to the right state.
+    guard self.worker.stateCheck?.isDiverged != true else {
+      throw .stateMachine(
+        "the recovery replays the log to another state than a leader has logged: start the build that wrote the "
+          + "log, or accept this state by one start with a digestInterval of 0")
     }
     let index = UnsafeRecovery.index(after: entry.index, at: self.clock.timestamp())
     self.machine.continueAfterRecovery(at: index)
@@ -122,5 +124,12 @@ extension RaftCore {
   private func warnOfReusedIndexes(_ reason: String) {
     let effect = "indexes of lost entries are used again: fencing tokens and versions may go back"
     self.log(.warning, "no snapshot after recovery", ["reason": reason, "effect": effect])
+  }
+}
+
+extension Configuration {
+  /// Whether any setting makes a snapshot due; a machine or a store need not support snapshots otherwise.
+  var buildsSnapshots: Bool {
+    self.snapshotAfter != nil || self.snapshotAfterBytes != nil || self.snapshotInterval != nil
   }
 }

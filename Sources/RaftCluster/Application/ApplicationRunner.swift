@@ -88,6 +88,7 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
   /// - Returns: Whether a confirmation was logged and applied.
   @discardableResult
   func confirmActions(as leadership: LeaderID, isBarrier: Bool = false) async -> Bool {
+    guard await self.forwarding.waitForCheckedHistory(as: leadership) else { return false }
     // Read the last command's index before the state, so that the state includes its actions.
     guard let application = self.forwarding.application,
       case let last = application.beginRecord(at: self.node.clock.now()),

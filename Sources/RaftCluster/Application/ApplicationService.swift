@@ -351,7 +351,7 @@ package final class ApplicationService: Sendable {
     }
   }
 
-  /// Removes or reschedules a timer whose command the leader has run, and returns it.
+  /// Removes or reschedules a timer whose command has run, and returns it.
   ///
   /// See ``ApplicationState/finishTimer(_:at:)``.
   func finishTimer(_ due: Stamp, at time: Timestamp) -> ApplicationState.Timer? {
@@ -360,10 +360,15 @@ package final class ApplicationService: Sendable {
 
   /// Fires the timer that a log entry names, and returns it; `nil` if the entry does nothing.
   ///
-  /// See ``ApplicationState/fire(_:after:at:)``.
-  func fire(_ due: Stamp, at time: Timestamp) -> ApplicationState.Timer? {
+  /// See ``ApplicationState/fire(_:after:)``.
+  func fire(_ due: Stamp) -> ApplicationState.Timer? {
     let last = LogIndex(self.lastCommand.load(ordering: .relaxed))
-    return self.measuring { $0.replicated.fire(due, after: last, at: time) }
+    return self.state.withLock { $0.replicated.fire(due, after: last) }
+  }
+
+  /// See ``ApplicationState/keepTimer(_:firedBy:)``.
+  func keepTimer(_ due: Stamp, firedBy index: LogIndex) {
+    self.state.withLock { $0.replicated.keepTimer(due, firedBy: index) }
   }
 
   /// Calls `body` under the lock with the side effects that have changed since the last call.

@@ -120,6 +120,8 @@ package struct ApplicationState: Sendable {
   var confirmed: LogIndex?
   /// The actions that applied commands have requested here, and that the leader has not confirmed.
   var unconfirmed = UnconfirmedActions()
+  /// The timers whose commands are among those; snapshots do not include them.
+  var firings = Deque<UnconfirmedFiring>()
   /// The confirmations that have been read ahead in the log, but are not applied yet.
   var foreseen = ForeseenActions()
   /// The parts of a large confirmation that have arrived; `nil` until the log has had any part.
@@ -286,19 +288,19 @@ package struct ApplicationState: Sendable {
     self.timers[due].flatMap { self.unconfirmed.replaces($0, at: due) ? nil : $0 }
   }
 
-  /// Fires the timer that a log entry names, and returns it.
+  /// Returns the timer that a log entry fires, which stays pending until ``finishTimer(_:at:)``.
   ///
   /// - Parameter last: The index of the last command before that entry.
   /// - Returns: `nil` if the entry does nothing. That is the case if the timer is gone, if an
   ///   unconfirmed command replaces or cancels it, or if ``checksOrder`` holds and an earlier timer
   ///   must fire first.
-  mutating func fire(_ due: Stamp, after last: LogIndex, at time: Timestamp) -> Timer? {
+  mutating func fire(_ due: Stamp, after last: LogIndex) -> Timer? {
     let last = max(last, self.unconfirmed.causes.last?.index ?? 0)
     let recent = self.foreseen.actions(through: last) ?? self.unconfirmed
     guard let timer = self.timers[due], !recent.replaces(timer, at: due),
       !self.checksOrder || due.time <= recent.earliestSuccessor ?? due.time
     else { return nil }
-    return self.finishTimer(due, at: time)
+    return timer
   }
 
   /// Removes and returns a timer that has fired.

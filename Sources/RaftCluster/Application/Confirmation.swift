@@ -208,6 +208,7 @@ extension ApplicationState {
         || confirmation.lastNumber == self.lastNumber
     else { throw .otherNumbers }
     self.foreseen.remove(through: confirmation.through)
+    self.restoreTimers(missingFrom: confirmation)
     var own = Dictionary(
       self.unconfirmed.remove(through: confirmation.through).map { ($0.index, $0) }
     ) { first, _ in first }

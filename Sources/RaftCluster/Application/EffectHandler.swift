@@ -92,6 +92,7 @@ extension ApplicationRunner {
   ) -> [UInt8]? {
     guard let value, attempt.effect.options?.completion != nil else { return nil }
     var writer = PayloadWriter()
+    writer.checksFields = true
     writer.encode(value)
     let bytesMax: Int = min(EffectHandler.valueBytesMax, self.node.entryBytesMax / 4)
     let excess: String? = writer.bytes.count > bytesMax ? "it has over \(bytesMax) bytes" : nil

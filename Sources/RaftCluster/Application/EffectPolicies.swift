@@ -114,40 +114,32 @@ extension Duration {
     Duration.milliseconds(1)...Self.intervalMax ~= self ? UInt64(self.nanoseconds) : nil
   }
 
+  /// The nearest valid retry delay or timer interval, in nanoseconds.
+  var nearestInterval: UInt64 { UInt64(min(max(self, .milliseconds(1)), .intervalMax).nanoseconds) }
+
   /// The longest valid retry delay or timer interval, about a hundred years.
   static let intervalMax = Duration.seconds(100 * 366 * 86400)
 }
 
 extension EffectOptions {
-  /// Returns the rule that a queue or a retry policy violates; `nil` if both are valid.
-  static func violation(by queue: EffectQueue?, _ retries: EffectRetries) -> String? {
-    let counts: [(count: Int?, subject: String)] = [
-      (queue?.concurrency, "concurrency"), (queue?.capacity, "capacity"),
-      (retries.attempts, "attempts"),
-    ]
-    if let subject = counts.first(where: { $0.count ?? 1 < 1 })?.subject {
-      return "\(subject) must be at least 1"
-    }
-    guard retries.pause.asInterval != nil, retries.pauseMax.asInterval != nil,
-      retries.pause <= retries.pauseMax
-    else { return "pauses last from 1 ms to 100 years, and at most pauseMax" }
-    return nil
+  /// Whether all arguments of a queue and of a retry policy are within their ranges.
+  static func isValid(_ queue: EffectQueue?, _ retries: EffectRetries) -> Bool {
+    [queue?.concurrency, queue?.capacity, retries.attempts].allSatisfy { $0 ?? 1 >= 1 }
+      && retries.pause.asInterval != nil && retries.pauseMax.asInterval != nil
+      && retries.pause <= retries.pauseMax
   }
 
   /// Creates the stored form of an effect's name, queue and retry policy, clamping invalid values.
   init(_ name: String?, _ queue: EffectQueue?, _ retries: EffectRetries) {
     func count(_ count: Int?) -> UInt32 { UInt32(clamping: max(count ?? .max, 1)) }
-    func interval(_ pause: Duration) -> UInt64 {
-      UInt64(min(max(pause, .milliseconds(1)), .intervalMax).nanoseconds)
-    }
     self.init()
     self.name = name
     self.queue = queue?.name
     self.concurrency = count(queue?.concurrency)
     self.capacity = count(queue?.capacity)
     self.attemptsMax = count(retries.attempts)
-    self.pauseMax = interval(retries.pauseMax)
-    self.pause = min(interval(retries.pause), self.pauseMax)
+    self.pauseMax = retries.pauseMax.nearestInterval
+    self.pause = min(retries.pause.nearestInterval, self.pauseMax)
     self.keepsGivenUp = retries.keepsGivenUp
   }
 

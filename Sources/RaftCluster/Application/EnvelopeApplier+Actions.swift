@@ -36,9 +36,18 @@ extension EnvelopeApplier {
   /// - Parameter name: Computes the name of the command, which is seldom needed.
   func finishActions(in context: ApplyContext, name: () -> String) {
     guard let application else { return }
-    let timer = self.firedTimer.take()
+    if let due = self.firedTimer?.due {
+      application.timerStopwatch.endLap(of: due)
+      // No caller learns of this rejection, so the timer stays pending, and the leader retries it.
+      if let reason = application.buffer.rejection {
+        application.noteFailure(of: due, reason)
+        self.firedTimer = nil
+      } else if self.journal == nil, application.buffer.undoesFailures {
+        application.keepTimer(due, firedBy: context.logID.index)
+      }
+    }
+    let timer: FiredTimer? = self.finishTimer()
     let index = context.logID.index
-    if let timer { application.timerStopwatch.endLap(of: timer.due) }
     // If every replica runs the SQL, the timer is already removed when its command fails
     // unexpectedly. Schedule a one-shot timer again, so that it is not lost.
     if let timer = timer?.timer, timer.interval == nil, application.buffer.hasUndeclaredFailure,
@@ -46,6 +55,9 @@ extension EnvelopeApplier {
     {
       let time = context.timestamp + .seconds(10)
       application.buffer.add(.schedule(timer.command, at: time, id: timer.id))
+    }
+    if application.buffer.hasUndone, !self.awaitsUndoNotice {
+      self.awaitsUndoNotice = self.logUndoNotice()
     }
     let actions = application.takeActions(at: context, of: timer?.name, operation: name)
     if timer == nil { application.noteTimers(in: actions, of: name) }
@@ -65,7 +77,7 @@ extension EnvelopeApplier {
 
   /// Restores from the journal the actions of a command that was applied before the restart.
   func replayActions(in context: ApplyContext) throws {
-    let timer = self.firedTimer.take()
+    let timer: FiredTimer? = self.finishTimer()
     let index = context.logID.index
     _ = self.application?.buffer.take()
     guard let bytes = self.journal?.take(of: .actions, at: index) else { return }
@@ -77,7 +89,7 @@ extension EnvelopeApplier {
 
   /// Fires the timer that an entry names, and returns its command.
   ///
-  /// A one-shot timer is removed, and a recurring one moves to its next time.
+  /// The timer stays pending until ``finishTimer()``.
   ///
   /// - Returns: `nil` if the entry does nothing, because the timer is not due, is no longer
   ///   pending, or must wait for an earlier one.
@@ -85,10 +97,19 @@ extension EnvelopeApplier {
     guard due.time <= time else { return nil }
     let application = try self.requireApplication()
     try application.checkNumber(of: due)
-    self.firedTimer = application.fire(due, at: time).map { FiredTimer(timer: $0, due: due) }
+    self.firedTimer = application.fire(due).map { FiredTimer(timer: $0, due: due) }
     if let timer = self.firedTimer?.timer { application.buffer.timer = (due.time, timer.outcome) }
     application.timerStopwatch.beginLap()
     return self.firedTimer.map { PayloadReader($0.timer.command) }
+  }
+
+  /// Ends and returns the timer whose command has just been applied or skipped, if any.
+  ///
+  /// A one-shot timer is removed, and a recurring one moves to its next time.
+  func finishTimer() -> FiredTimer? {
+    guard let timer = self.firedTimer.take() else { return nil }
+    _ = self.application?.finishTimer(timer.due, at: self.time)
+    return timer
   }
 
   /// Describes the pending timer that an envelope names, for an operator who may skip the entry.
@@ -165,10 +186,11 @@ extension ApplicationService {
     -> [Action]
   {
     let content = self.buffer.take()
-    if let reason = content.fault ?? content.mistake {
+    if let reason = content.rejection ?? content.fault ?? content.mistake {
       var fields: [String: Any] = ["entry": context.logID.index, "reason": reason]
       fields["operation"] = operation()
-      self.log(.error, "command is incomplete", fields)
+      self.log(
+        .error, content.rejection == nil ? "command is incomplete" : "command was undone", fields)
       self.mistakes.note("entry \(context.logID.index): \(reason)")
     }
     if let timer, let failure = content.failure {

@@ -1,4 +1,4 @@
-import Raft
+package import Raft
 
 /// The response or the error of an operation: the response of its state machine.
 public struct OperationResult: Codable, Sendable {
@@ -8,10 +8,15 @@ public struct OperationResult: Codable, Sendable {
     case encoded([UInt8])
     /// The operation took effect, but not completely.
     case fault(String)
+    /// The operation was undone, since one of its actions could not be stored.
+    case rejection(String)
   }
 
   /// Begins the encoding of a fault; ``ResponseCoder`` has the lower tags.
   private static let faultTag: UInt8 = 9
+
+  /// Begins that of a rejection, which release 0.7.0 takes for an error that it cannot decode.
+  private static let rejectionTags: [UInt8] = [ResponseCoder<Self>.failureTag, Self.faultTag]
 
   private let content: Content
 
@@ -25,6 +30,8 @@ public struct OperationResult: Codable, Sendable {
   package init(encoded bytes: [UInt8]) { self.content = .encoded(bytes) }
 
   init(fault: String) { self.content = .fault(fault) }
+
+  init(rejection: String) { self.content = .rejection(rejection) }
 
   /// Reads a result whose type is not known yet.
   public init(from decoder: any Decoder) throws {
@@ -43,13 +50,29 @@ public struct OperationResult: Codable, Sendable {
     case .response(let response, let coder): try coder.bytes(of: response)
     case .failure(let error, let coder): try coder.bytes(ofFailure: error)
     case .fault(let text): [Self.faultTag] + text.utf8
+    case .rejection(let text): Self.rejectionTags + text.utf8
     }
+  }
+
+  /// Returns the bytes to embed in a writer; `nil` if there are none.
+  ///
+  /// If the writer checks responses, it is told the reason.
+  package func bytes(for writer: inout PayloadWriter) -> [UInt8]? {
+    guard writer.checksResponses, case .response(let response, let coder) = self.content else {
+      return try? self.bytes()
+    }
+    var own = PayloadWriter(capacity: 24)
+    own.checksResponses = true
+    if coder.write(response, to: &own) { return own.bytes }
+    writer.rejection = writer.rejection ?? own.rejection
+    return nil
   }
 
   /// Returns the response of an operation of this type, or throws its error.
   ///
-  /// - Throws: Also a ``ClusterError``: `unsupported` for an error that this build cannot decode, and
-  ///   `responseDiscarded` for such a response.
+  /// - Throws: Also a ``ClusterError``: `unsupported` for an error that this build cannot decode,
+  ///   `responseDiscarded` for such a response, and `invalid` if the operation was undone because of a
+  ///   timer, an effect or an event.
   public func get<Operation: RaftOperation>(as _: Operation.Type) throws -> Operation.Response {
     switch self.content {
     case .response(let response, let coder) where coder.type == Operation.self:
@@ -64,6 +87,10 @@ public struct OperationResult: Codable, Sendable {
     let listed = Operation.State.operations.byType[ObjectIdentifier(type)]
     if let result = (listed?.results ?? ResultCoder(of: type)).result(in: bytes) {
       return try result.get()
+    }
+    if bytes.starts(with: Self.rejectionTags) {
+      let reason = String(decoding: bytes.dropFirst(Self.rejectionTags.count), as: UTF8.self)
+      throw ClusterError(.invalid, "the operation was undone, since \(reason)")
     }
     guard bytes.first != ResponseCoder<Self>.failureTag else { throw ClusterError.unknownFailure }
     let reason =
@@ -121,12 +148,13 @@ package final class ResultCoder: Sendable {
     }
   }
 
-  /// - Parameter readsBack: Whether to throw for a response that cannot be decoded.
-  package func bytes(of response: any Sendable, readsBack: Bool = true) throws -> [UInt8] {
-    try self.bytes { writer in
-      writer.defersReadBack = !readsBack
-      return self.writeResponse(response, &writer)
-    }
+  /// Adds a response to a writer; `false` if it has no encoding, or the writer rejects it.
+  package func write(_ response: any Sendable, to writer: inout PayloadWriter) -> Bool {
+    self.writeResponse(response, &writer) && writer.rejection == nil
+  }
+
+  package func bytes(of response: any Sendable) throws -> [UInt8] {
+    try self.bytes { self.writeResponse(response, &$0) }
   }
 
   package func bytes(ofFailure error: any Error) throws -> [UInt8] {
@@ -166,7 +194,11 @@ extension ResponseCoder<OperationResult> {
     Self(
       encode: { result, writer in
         // If the result has no bytes, the general encoder fails too, and records the reason.
-        if let bytes = try? result.bytes() { writer.encode(bytes) } else { writer.encode(result) }
+        if let bytes = result.bytes(for: &writer) {
+          writer.encode(bytes)
+        } else {
+          writer.encode(result)
+        }
         return writer.rejection == nil
       }, decode: { try OperationResult(encoded: $0.decode([UInt8].self)) })
   }

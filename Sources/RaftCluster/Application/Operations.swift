@@ -24,7 +24,7 @@ public struct Operations<Application: RaftApplication>: ExpressibleByDictionaryL
       let callName: CallName =
         entries.first { $0.type == type }?.callName ?? callNames.add(type, listedAs: name)
       entries.append(
-        ListedOperation(name, type, callName, isInternal: internals.contains { $0 == type }))
+        ListedOperation(name, type, callName, among: internals))
     }
     self.callNames = callNames
     self.byName = Dictionary(entries.map { ($0.name, $0) }) { entry, _ in
@@ -40,7 +40,8 @@ public struct Operations<Application: RaftApplication>: ExpressibleByDictionaryL
 /// static let operations: Operations<Shop> = ["order": PlaceOrder.self, "expire": InternalOperation<Expire>.self]
 /// ```
 ///
-/// Write and schedule the operation itself, as any other. It is stored alike, so any build can change this.
+/// Write and schedule the operation itself, as any other. It is stored alike, so a build can change this.
+/// In memory, a list with such an entry also has each operation undone whose timer cannot be encoded.
 public struct InternalOperation<Operation: RaftOperation>: RaftOperation {
   /// The application of the operation.
   public typealias State = Operation.State
@@ -73,12 +74,17 @@ package final class ListedOperation: Sendable {
   let writeType: (any WriteOperation.Type)?
   private let isInternal: Bool
 
-  init(_ name: String, _ type: any RaftOperation.Type, _ callName: CallName, isInternal: Bool) {
+  /// Creates the entry for a type, in a list with these internal operations.
+  init(
+    _ name: String, _ type: any RaftOperation.Type, _ callName: CallName,
+    among internals: [any RaftOperation.Type]
+  ) {
     self.callName = callName
-    self.isInternal = isInternal
+    self.isInternal = internals.contains { $0 == type }
     (self.name, self.type, self.results) = (name, type, ResultCoder(of: type))
     self.writeType = type as? any WriteOperation.Type
-    self.applier = (type as? any ReplicatedOperation.Type)?.applier(self.results)
+    self.applier = (type as? any ReplicatedOperation.Type)?.applier(
+      self.results, hasInternalOperations: !internals.isEmpty)
   }
 
   /// Throws if the operation is internal, and a client's request is being decoded, which may nest it.
@@ -117,7 +123,7 @@ public struct AnyOperation<Application: RaftApplication>: Codable, Sendable {
     _ operation: Operation, named name: String
   ) {
     self.operation = operation
-    self.entry = ListedOperation(name, Operation.self, Operation.callName, isInternal: true)
+    self.entry = ListedOperation(name, Operation.self, Operation.callName, among: [Operation.self])
   }
 
   /// Decodes an operation of the type that is listed under its name.

@@ -102,7 +102,7 @@ public struct Step<Application: RaftApplication> {
     self.buffer?.note(fault: "\(subject) was dropped: \(reason)")
   }
 
-  /// The state in memory cannot be rolled back, so an operation that is not listed waits for a build that lists it.
+  /// Not every operation in memory can be undone, so a timer's one that is not listed waits for a build that lists it.
   func command<Operation: WriteOperation<Application>>(for operation: Operation) -> any Sendable {
     let command = AnyOperation(operation)
     guard command.entry == nil, let buffer, buffer.keepsUnlistedTimers else { return command }
@@ -121,12 +121,14 @@ public struct Step<Application: RaftApplication> {
     }
   }
 
-  /// `nil` after a fault, or without a server.
+  /// `nil` after a fault, in a second run of the command, or without a server.
   func encode(_ subject: String, by body: (ActionBuffer, inout PayloadWriter) -> Void) -> [UInt8]? {
-    guard let buffer else { return nil }
+    guard let buffer, !buffer.isRehearsing else { return nil }
     var writer = PayloadWriter()
     // So that replicas can compare sets and dictionaries.
     writer.isCanonical = true
+    // An entry from before the rule of whole operations must keep its actions in a replay.
+    writer.checksFields = buffer.undoesFailures || buffer.isEvaluating
     body(buffer, &writer)
     if let reason = writer.rejection {
       self.reject(subject, reason)

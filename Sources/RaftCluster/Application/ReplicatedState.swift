@@ -99,8 +99,10 @@ public protocol ReplicatedOperation<State>: WriteOperation where State: Replicat
 
   /// Changes the state, in the same way on every replica and in every replay.
   ///
-  /// - Throws: An error for the caller; the server goes on. The step's timers, events and effects
-  ///   are dropped, but changes of the state remain, so check first and change afterwards.
+  /// It may run twice for one entry, so it must do nothing but change the state and use the step.
+  ///
+  /// - Throws: An error for the caller; the server goes on. The operation then has no effect: its
+  ///   changes are undone, and its timers, events and effects are dropped.
   func apply(to state: inout State, in step: Step<State>) throws(Failure) -> Response
 }
 
@@ -114,52 +116,65 @@ final class OperationApplier<State: RaftApplication>: Sendable {
 }
 
 extension ReplicatedOperation {
-  static func applier(_ results: ResultCoder) -> any AnyObject & Sendable {
-    let canFail = Failure.self != Never.self
+  /// - Parameters:
+  ///   - results: Encodes the results.
+  ///   - hasInternalOperations: Whether the list has any, which shows that the application sets timers.
+  static func applier(_ results: ResultCoder, hasInternalOperations: Bool)
+    -> any AnyObject & Sendable
+  {
+    let canThrow: Bool = Failure.self != Never.self
+    let actionsCanFail: Bool =
+      hasInternalOperations || TypeLayout(State.Event.self).mayHaveApplicationTypes
+      || TypeLayout(State.Effect.self).mayHaveApplicationTypes
+    let traits = OperationTraits(
+      canFail: canThrow || actionsCanFail, hasObjects: TypeLayout(Self.self).mayHoldObjects)
     return OperationApplier<State> { operation, state, context in
       let (operation, step) = (unwrap(operation, as: Self.self), Step<State>(context))
-      guard canFail, context.actions?.isUnderTest == true else {
-        return operation.result(on: &state, in: step, results) { _, _ in }
+      context.actions?.depth += 1
+      defer { context.actions?.depth -= 1 }
+      let outer: ActionBuffer.Mark? = canThrow ? context.actions?.markOfOuterOperation() : nil
+      do throws(Failure) {
+        // A twin must follow every operation.
+        guard traits.canFail || context.actions?.undo != nil,
+          let undo = State.undo(in: context, canThrow: canThrow)
+        else {
+          return OperationResult(response: try operation.apply(to: &state, in: step), results)
+        }
+        let response: Response = try undo.apply(operation, with: traits, to: &state, in: step)
+        guard traits.canFail, let reason = undo.reasonToReject(in: step) else {
+          return OperationResult(response: response, results)
+        }
+        context.actions?.reject()
+        return OperationResult(rejection: reason)
+      } catch {
+        if let outer {
+          context.actions?.revert(to: outer)
+        } else {
+          context.actions?.discard(because: error)
+        }
+        return OperationResult(failure: error, results)
       }
-      return operation.checkedResult(on: &state, in: step, results)
-    }
-  }
-
-  @inline(__always)
-  private func result(
-    on state: inout State, in step: Step<State>, _ results: ResultCoder,
-    ifFailed: (Failure, State) -> Void
-  ) -> OperationResult {
-    do throws(Failure) {
-      return OperationResult(response: try self.apply(to: &state, in: step), results)
-    } catch {
-      step.context.actions?.discard(because: error)
-      ifFailed(error, state)
-      return OperationResult(failure: error, results)
-    }
-  }
-
-  /// Also notes the mistake of changing the state and then throwing.
-  @inline(never)
-  private func checkedResult(on state: inout State, in step: Step<State>, _ results: ResultCoder)
-    -> OperationResult
-  {
-    let before = state
-    return self.result(on: &state, in: step, results) { error, after in
-      guard before.canonicalBytes != after.canonicalBytes else { return }
-      step.context.actions?.note(
-        mistake:
-          "\(Self.self) has changed the state and then thrown \(error), which keeps that "
-          + "change: check first, or return the failure as a response")
     }
   }
 }
 
 extension ReplicatedState {
-  fileprivate var canonicalBytes: [UInt8] {
-    var writer = PayloadWriter()
-    writer.isCanonical = true
-    writer.encode(self)
-    return writer.bytes
+  /// What undoes a failed operation in this entry; `nil` for an entry from before that rule.
+  ///
+  /// An operation that cannot throw needs none inside another operation or machine.
+  fileprivate static func undo(in context: ApplyContext, canThrow: Bool) -> OperationUndo<Self>? {
+    // An operation that another one applies must leave the twin to that one.
+    let isOutermost: Bool = context.actions?.depth == 1
+    if isOutermost, let undo = context.actions?.undo {
+      return unsafeDowncast(undo, to: OperationUndo<Self>.self)
+    }
+    guard context.actions?.undoesFailures != false else { return nil }
+    // Only the node's own machine can have a twin, since the node would not notice other changes of a wrapped one.
+    let isLasting: Bool = isOutermost && context.actions?.machine == Self.self
+    guard isLasting || canThrow else { return nil }
+    let undo = OperationUndo<Self>(
+      hasObjects: TypeLayout(Self.self).mayHoldObjects, isLasting: isLasting)
+    if isLasting { context.actions?.undo = undo }
+    return undo
   }
 }

@@ -1,7 +1,7 @@
 public import Raft
 
-// Recurring timers, and side effects with a name, a queue, a policy or a completion. An argument that is not
-// valid drops the action, and the writer gets the reason; on SQLite, the operation then has no effect.
+// Recurring timers, and side effects with a name, a queue, a policy or a completion. An argument outside its
+// range gets the nearest valid value, since dropping the action would leave the operation half done.
 extension Step {
   /// When the timer that applies this operation was due; `nil` for a write.
   public var dueTime: Timestamp? { self.context.actions?.timer?.due }
@@ -19,7 +19,7 @@ extension Step {
   ///
   /// - Parameters:
   ///   - operation: The operation.
-  ///   - interval: From a millisecond to a hundred years.
+  ///   - interval: From a millisecond to a hundred years; any other gets the nearest of these.
   ///   - first: The first time; by default, an interval from now. A time in the past only sets the phase, also
   ///     that of a pending timer. To move that to a time in the future, cancel it first.
   ///   - id: Identifies the timer, as for one that fires once.
@@ -40,11 +40,12 @@ extension Step {
   package func schedule(
     command: any Sendable, every duration: Duration, from first: Timestamp?, id: String
   ) {
-    guard let interval = duration.asInterval else {
+    guard duration.asInterval != nil || self.correctsArguments else {
       return self.reject("a timer", "an interval lasts from 1 ms to 100 years, not \(duration)")
     }
+    let interval: UInt64 = duration.nearestInterval
     guard let bytes = self.encode(command: command, of: "a timer") else { return }
-    let (start, now) = (first ?? self.now + duration, self.now)
+    let (start, now) = (first ?? self.now + .nanoseconds(interval), self.now)
     let due = start < now ? start.next(every: interval, after: now) : start
     self.add(.recur(bytes, first: due, interval: interval, inPhase: start < now, id: id))
   }
@@ -103,16 +104,20 @@ extension Step {
     self.add(keepingCompletion ? .cancelKeepingCompletion(name: name) : .cancelEffect(name: name))
   }
 
+  /// `false` for an entry from before the rule of whole operations, whose replay must drop the action as its leader did.
+  private var correctsArguments: Bool {
+    self.context.actions.map { $0.undoesFailures || $0.isEvaluating } ?? true
+  }
+
   package func request(
     _ effect: Application.Effect, _ name: String?, _ queue: EffectQueue?, _ retries: EffectRetries,
     completion: (any Sendable)?
   ) {
-    if let violation = EffectOptions.violation(by: queue, retries) {
-      // A timer in memory has no writer who would learn of the loss, and cannot be rolled back.
-      guard let buffer = self.context.actions, buffer.timer != nil, !buffer.isEvaluating else {
-        return self.reject("an effect", violation)
-      }
-      buffer.note(mistake: "an effect got the nearest valid policy: \(violation)")
+    // The effects of timers have had the nearest valid policy in every release.
+    guard self.correctsArguments || self.dueTime != nil || EffectOptions.isValid(queue, retries)
+    else {
+      return self.reject(
+        "an effect", "its queue or its retry policy has an argument that is out of range")
     }
     var options = EffectOptions(name, queue, retries)
     if let completion {

@@ -84,6 +84,10 @@ struct TimerTask<Machine: StateMachine> {
     while case let signal = self.application.signal(for: .timerTask),
       let leadership = self.application.nextRound()
     {
+      guard await self.runner.forwarding.waitForCheckedHistory(as: leadership) else {
+        await self.clock.sleep(for: self.backoff.next())
+        continue
+      }
       let now = self.runner.forwarding.now
       let instant = self.clock.now()
       self.settled = min(self.settled, now)

@@ -17,7 +17,6 @@ package enum Calls {
   static let versions = "keys"
   static let extend = ServiceCall<LeaseExtension, Bool>("extend")
   static let repair = RepairRequest.call
-  static let digests = StateAudit.call
   static let manage = ServiceCall<AdministrationCall, ClusterError?>("manage")
   static let manageMember = ServiceCall<AdministrationCall, ClusterError?>("manage-member")
   static let skip = ServiceCall<SkipQuery, SkipStanding>("skip")

@@ -225,6 +225,8 @@ final class WriteEvaluator {
       var timer: ApplicationState.Timer?
       switch envelope.body {
       case .command: break
+      // Leaders append these outside the chain of changes.
+      case .comparison, .undoNotice: continue
       case .timer(let due):
         // Skip timers once the batch has run too long. The `TimerTask` submits them again, after
         // the writes that are waiting.

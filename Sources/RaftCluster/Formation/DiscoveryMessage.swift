@@ -45,6 +45,8 @@ struct DiscoveryMessage: Hashable, Sendable, Codable {
   var awaitsReturn: Bool?
   /// Whether it has seen its cluster work since its start, or has met a member that has.
   var hasSeenWork: Bool?
+  /// The newest version of the state machine that it supports; `nil` counts as 1.
+  var machineVersion: Int?
 
   /// Sends the greeting to these addresses at once; the responses are in the same order.
   func send(to addresses: [String], by caller: any ServiceCaller, within limit: Duration) async

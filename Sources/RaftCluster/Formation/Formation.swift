@@ -26,6 +26,9 @@ package final class Formation<Machine: StateMachine>: Sendable {
     /// replaced.
     var isSuperseded = false
     var backup: UInt64?
+    /// The newest version of the state machine that this server and its peers supported, when
+    /// those were last asked.
+    var commonVersion = 1
     var lostMajority: [NodeID]?
     var waitReason: WaitReason?
     /// Why the last round of questions has not confirmed the stored membership.
@@ -202,6 +205,9 @@ package final class Formation<Machine: StateMachine>: Sendable {
   private func nextStep(_ own: DiscoveryMessage) async -> FormationStep {
     let (responses, claims) = (await self.probePeers(self.peers, own), self.claims)
     let step = FormationStep(own, responses, others: claims)
+    let replicas = ([own] + responses.compactMap { try? $0.result.get() })
+      .filter { $0.member.role == .replica }
+    self.state.withLock { $0.commonVersion = replicas.map { $0.machineVersion ?? 1 }.min() ?? 1 }
     guard case .join(let leader) = step, !self.peers.contains(leader.address.lowercased()) else {
       return step
     }
@@ -230,7 +236,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
         if let seed {
           try await seed.bootstrap(members)
         } else {
-          try await self.node.bootstrap(with: members)
+          try await self.node.bootstrap(with: members, terms: self.initialTerms)
         }
         self.logger.log(.notice, "cluster bootstrapped", ["members": members])
         self.report(nil)
@@ -242,6 +248,15 @@ package final class Formation<Machine: StateMachine>: Sendable {
       self.report(
         failure.map { WaitReason($0.isTransient ? .info : .error, "not joined yet", $0.message) })
     }
+  }
+
+  /// The terms of a new cluster, which has no old log that would need the rules of old versions.
+  private var initialTerms: Membership.Terms {
+    var terms = Membership.Terms()
+    // The registry's versions only add commands, and older releases must be able to join it.
+    guard Machine.self != GroupRegistry.self else { return terms }
+    terms.machineVersion = max(1, self.state.withLock { $0.commonVersion })
+    return terms
   }
 
   /// A peer whose name leads to several servers, each of which could take it for its own.
@@ -285,6 +300,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     discoveryMessage.addresses = membership?.members.map(\.address)
     discoveryMessage.membership = metrics.committedMembership.logID
     discoveryMessage.hasSeenWork = state.hasSeenWork
+    discoveryMessage.machineVersion = self.node.machineVersionMax
     (discoveryMessage.hadData, discoveryMessage.isHeld) = (self.hadData, metrics.isHeld)
     discoveryMessage.hasLog = metrics.lastLogID != nil
     discoveryMessage.hasHistory = metrics.lastLogID.nextIndex > 1

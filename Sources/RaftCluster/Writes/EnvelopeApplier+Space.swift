@@ -21,6 +21,8 @@ extension WriteEnvelope {
     case .command: return nil
     // The `TimerTask` has already checked that the timer's command may use the space.
     case .timer, .report: return .deletion
+    // Each follows commands that were admitted, and a full disk must not keep a difference unseen.
+    case .comparison, .undoNotice: return .deletion
     case .application(let entry): return entry.spaceUse
     case .coordination(let command), .leaseExtension(let command): return command.spaceUse
     }

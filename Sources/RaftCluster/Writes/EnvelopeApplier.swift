@@ -32,6 +32,10 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   ///
   /// It is called for entries that event subscribers or lock waiters at followers are waiting for.
   var announceCommit: @Sendable (LogID) -> Void = { _ in }
+  /// Has a leader append the notice of an undo, and returns whether this node leads; set before the node runs.
+  var logUndoNotice: @Sendable () -> Bool = { false }
+  /// Whether this leadership has appended such a notice that is not applied yet, and so follows the present command.
+  var awaitsUndoNotice = false
   /// Holds the writes that began at this server until their results arrive.
   let outbox: Outbox
   /// The timers, events and side effects; `nil` unless the state machine is a ``RaftApplication``.
@@ -138,6 +142,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
       return .skip
     }
     let envelope = try WriteEnvelope(from: &payload)
+    if case .comparison(let entry) = envelope.body { return .compare(entry) }
     if let timer = envelope.timer {
       guard let command = try self.fire(timer, at: context.timestamp) else { return .skip }
       payload = command
@@ -181,6 +186,10 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   {
     switch envelope.body {
     case .command, .timer: return nil
+    case .comparison: return .applied(())
+    case .undoNotice:
+      self.awaitsUndoNotice = false
+      return .applied(())
     case .report(let report):
       let application = try self.requireApplication()
       // Only the leader's own reports, which have no origin, are checked. A writer, such as an
@@ -257,7 +266,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
 
   /// Fails the write whose command an operator has skipped, and marks its key as skipped.
   func finishSkipped() {
-    if self.firedTimer.take() != nil { self.actions?.timer = nil }
+    if self.finishTimer() != nil { self.actions?.timer = nil }
     if let serial = self.plain.take() { self.outbox.complete(serial, with: .failed(.skipped)) }
     guard let (envelope, context) = self.current.take() else { return }
     // The command has crashed the servers, so a retry with this key must fail without running it.
@@ -278,12 +287,22 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     case .command: return reader
     case .timer(let due):
       return self.application?.read { $0.timers[due]?.command }.map { PayloadReader($0) }
-    case .coordination, .leaseExtension, .report, .application, nil: return nil
+    case .coordination, .leaseExtension, .report, .application, .comparison, .undoNotice, nil:
+      return nil
     }
   }
 
   /// Returns whether the envelope fires a timer; any thread may call it.
   func isTimer(_ envelope: PayloadReader) -> Bool { WriteEnvelope.Form.timer.isNext(in: envelope) }
+
+  /// Returns the entry of a comparison that an envelope is, if any; any thread may call it.
+  func comparison(in envelope: PayloadReader) -> ComparisonEntry? {
+    var reader: PayloadReader = envelope
+    guard WriteEnvelope.Form.timer.isNext(in: reader),
+      case .comparison(let entry)? = try? WriteEnvelope(from: &reader).body
+    else { return nil }
+    return entry
+  }
 
   /// The approximate size of the keys, timers, events and side effects in a snapshot, in bytes.
   var stateSize: Int {
@@ -312,6 +331,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   /// Notes that all entries of earlier leaderships have been applied.
   func reach(_ leadership: LeaderID) {
     self.holder.check()
+    self.awaitsUndoNotice = false
     self.outbox.advanceLeadership(leadership)
     self.changes?.sequencer.reach(leadership)
   }

@@ -76,11 +76,7 @@ extension Forwarding {
           } else {
             try self.coder.response(in: outcomes[index])
           }
-        guard let bytes = self.coder.bytes(of: response) else {
-          throw ClusterError(
-            .responseDiscarded, "the command took effect, but its response cannot be encoded")
-        }
-        results[position] = .success(bytes)
+        results[position] = .success(try self.coder.bytes(forClient: response))
       } catch {
         results[position] = .failure(error)
       }
@@ -115,10 +111,16 @@ extension ResponseCoder {
   /// The component of the response type that has no encoding; `nil` if there is none but an error.
   package var uncodableSuccess: Any.Type? { self.keepsErrors ? nil : self.uncodable }
 
-  /// Returns the encoding of a value, or `nil` if it has none.
-  package func bytes(of value: Value) -> [UInt8]? {
+  /// Returns the encoding of a write's response.
+  ///
+  /// - Throws: `responseDiscarded` if it has none, or would lose a stored property.
+  fileprivate func bytes(forClient value: Value) throws(ClusterError) -> [UInt8] {
     var writer = PayloadWriter()
-    return self.encode(value, &writer) && writer.rejection == nil ? writer.bytes : nil
+    writer.checksResponses = true
+    if self.encode(value, &writer), writer.rejection == nil { return writer.bytes }
+    let detail: String = writer.rejection.map { ": \($0)" } ?? ""
+    throw ClusterError(
+      .responseDiscarded, "the command took effect, but its response cannot be encoded\(detail)")
   }
 
   /// Returns the value that the bytes encode, or `nil` if they are not a valid encoding.

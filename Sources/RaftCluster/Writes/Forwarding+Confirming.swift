@@ -35,7 +35,26 @@ extension Forwarding {
     return await self.propose(ForwardedBatch(first, as: leadership))
   }
 
+  /// Waits until this leader has applied the entries of its predecessors, and has checked their digests.
+  ///
+  /// Until then its actions may be those of a changed build. In the log they would bind the former build too, to which
+  /// an operator returns in order to keep the history.
+  ///
+  /// - Returns: `false` if the state contradicts a digest, or if applying pauses or the leadership ends before that.
+  func waitForCheckedHistory(as leadership: LeaderID) async -> Bool {
+    if self.node.metrics.applied?.leader != leadership {
+      let metrics: Metrics? = await self.node.metricsUpdates.first {
+        $0.applied?.leader == leadership || $0.leadership != leadership
+          || $0.problems.withholding(.requests) != nil
+      }
+      guard metrics?.applied?.leader == leadership else { return false }
+    }
+    return await self.node.stateCheck?.matchesAppliedDigests() ?? true
+  }
+
   /// Proposes the record of commands that have asked for nothing, if the next writes should take it along.
+  ///
+  /// The ``TimerTask`` starts that schedule, and so only after ``waitForCheckedHistory(as:)``.
   func shareRecord(as leadership: LeaderID) {
     guard let application, self.pipeline == nil,
       application.recordSchedule.isShared(at: self.node.clock.now()),

@@ -92,7 +92,7 @@ extension Forwarding {
   /// Removes expired keys in short steps; returns when more can go, or `nil` if the sweeper must end.
   private func removeExpiredKeys() async -> Timestamp? {
     while !Task.isCancelled {
-      let step = try? await self.node.read { _ in
+      let step = try? await self.node.inspect { _ in
         let keys = self.applier.state.keys
         let hasMore = keys.removeExpired(atMost: 1024)
         self.applier.measureKeys()

@@ -56,9 +56,11 @@ extension Forwarding {
 
   /// The same without preparations for an application.
   func propose(_ batch: ForwardedBatch, forwarders: [NodeID] = []) async -> ClusterError? {
+    let beginsUndoing: Bool = await self.beginsUndoing()
     do throws(WriteError) {
-      if !self.node.allowsEnvelopes {
-        let lacking = try await self.node.allowEnvelopes(as: batch.leadership)
+      if !self.node.allowsEnvelopes || beginsUndoing {
+        let lacking = try await self.node.allowEnvelopes(
+          as: batch.leadership, undoing: beginsUndoing)
         guard lacking.isEmpty else { return .olderRelease(lacking) }
       }
       if let pipeline {

@@ -177,7 +177,7 @@ extension Forwarding {
     // The canonical form of a SQL command lacks the version of SQLite, which its replicas compare.
     let isComplete = self.pipeline == nil || !self.runsCommandsOnEveryReplica
     return try self.encode(1, in: envelope, version: version) { writer, _ in
-      if canonical.rejection == nil, !writer.writesLegacyEncoding, isComplete {
+      if canonical.rejection == nil, isComplete {
         writer.write(canonical.bytes)
       } else {
         writer.encode(command, of: Machine.self)

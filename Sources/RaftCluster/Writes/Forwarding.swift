@@ -23,6 +23,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   let surveyedVersion: Atomic<Int> = Atomic(1)
   /// The task that removes expired keys; there is none without keys.
   let sweeper = Guarded<(task: Task<Void, Never>?, isClosed: Bool)>((nil, false))
+  let comparer = Guarded(Comparer())
   let outbox: Outbox
   let applier: EnvelopeApplier
   /// `nil` unless the machine has changes.
@@ -99,6 +100,10 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     if self.pipeline != nil {
       self.application?.buffer.obstacle.replace { [weak self] in self?.obstacle(to: $0) }
     }
+    self.applier.logUndoNotice = { [weak self] in self?.logUndoNotice() ?? false }
+    node.checkState(
+      onCommands: { [weak self] in self?.startComparing() },
+      logDigest: { [weak self] in await self?.logDigest() })
     node.handleEnvelopes(with: self.applier, from: sender)
     if isStateInMemory { self.outbox.allowState() }
     if node.configuration.role == .witness { self.close("a witness takes no writes") }
@@ -107,6 +112,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       self?.outbox.close("\(pause)")
       self?.pipeline?.close()
       self?.application?.close("\(pause)")
+      self?.stopComparing()
     }
   }
 
@@ -130,6 +136,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     self.pipeline?.close()
     self.application?.close(reason)
     self.stopSweeping(isClosed: true)
+    self.stopComparing()
   }
 
   /// Follows the node's leader until the node stops or the task is cancelled.
@@ -153,7 +160,10 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     self.noteVersion()
     self.outbox.setLeadership(vote.isCommitted ? vote.leader : nil)
     self.pipeline?.noteLeadershipChange()
-    self.application?.lead(vote.isCommitted && vote.leader.node == self.node.id ? vote.leader : nil)
+    let leadership: LeaderID? =
+      vote.isCommitted && vote.leader.node == self.node.id ? vote.leader : nil
+    self.application?.lead(leadership)
+    self.compare(as: leadership)
   }
 
   // MARK: Writers
@@ -202,7 +212,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
 
   /// Whether this server has applied a write with this key, which has not expired by the log's time.
   package func hasAppliedKey(key: String) async -> Bool {
-    let record = try? await self.node.read { _ in
+    let record = try? await self.node.inspect { _ in
       self.applier.state.keys.record(of: key, at: self.applier.time)
     }
     return record != nil
@@ -227,7 +237,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   private var isReadyToAppend: Bool {
     self.pipeline == nil && self.node.allowsEnvelopes
       && (self.application == nil
-        || self.versions.isKnownToAll(.actions) && !self.mayBeginConfirming
+        || self.versions.isKnownToAll(.actions) && !self.mayBeginConfirming && !self.mayBeginUndoing
           && self.application?.writeGate.isOpen == true)
   }
 

@@ -40,7 +40,7 @@ package struct ResponseCoder<Value>: @unchecked Sendable {
   private static func coder<Same: Codable>(of _: Same.Type) -> Self? {
     ResponseCoder<Same>(
       encode: { value, writer in
-        writer.encode(value)
+        writer.encode(response: value)
         return writer.rejection == nil
       }, decode: { try $0.decode(Same.self) }) as? Self
   }

@@ -16,8 +16,8 @@ package struct ServiceState: Sendable {
 
   typealias Version = PeerVersions.Feature
 
-  /// The newest version of the state in snapshots.
-  package static let version: UInt8 = Version.effectOutcomes.rawValue
+  /// The version that this build announces; snapshots have the lowest one that can hold their state.
+  package static let version: UInt8 = Version.wholeOperations.rawValue
 
   /// Reads the state at the beginning of a snapshot, and returns the machine's part too.
   package static func read(from snapshot: SnapshotMeta, _ content: any SnapshotReader) async throws
@@ -33,7 +33,8 @@ package struct ServiceState: Sendable {
     else { return (state, reader) }
     let unknown = ApplyPause(
       at: snapshot.lastLogID.index, reason: "the snapshot has locks and keys in an unknown form")
-    guard let version = Version(rawValue: try await reader.read(9)[8]) else { throw unknown }
+    guard let version = Version(rawValue: try await reader.read(9)[8]), version <= .effectOutcomes
+    else { throw unknown }
     if version == .keyLimit {
       var limit = PayloadReader(try await reader.read(4))
       state.keys.keysMax = Int(try limit.read(UInt32.self))
@@ -88,7 +89,7 @@ package struct ServiceState: Sendable {
         $0.write(UInt64(self.responses.count))
         $0.write(self.responses)
       }
-      var locks = sink.makeWriter()
+      var locks = PayloadWriter()
       locks.encode(self.coordination)
       try await sink.write(piece: locks)
       try await self.keys.write(to: sink)

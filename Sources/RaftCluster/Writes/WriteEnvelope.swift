@@ -37,6 +37,9 @@ package struct WriteEnvelope: Hashable, Sendable {
     case timer(Stamp)
     case report(EffectReport)
     case application(ApplicationEntry)
+    case comparison(ComparisonEntry)
+    /// The changes of an operation before this entry were undone; release 0.7.0 pauses here, since it has kept them.
+    case undoNotice
   }
 
   /// The byte after the mark.
@@ -51,7 +54,9 @@ package struct WriteEnvelope: Hashable, Sendable {
     case leaseExtension = 12
     /// No envelope, but a ``ChangeEntry``.
     case change = 16
+    /// Also a ``ComparisonEntry``, as a timer that is never due, which older releases pass over.
     case timer = 32
+    case undoNotice = 33
     case report = 64
     case application = 128
 
@@ -87,7 +92,7 @@ package struct WriteEnvelope: Hashable, Sendable {
   var isForLibrary: Bool {
     switch self.body {
     case .command, .timer: false
-    case .coordination, .leaseExtension, .report, .application: true
+    case .coordination, .leaseExtension, .report, .application, .comparison, .undoNotice: true
     }
   }
 
@@ -99,7 +104,8 @@ package struct WriteEnvelope: Hashable, Sendable {
     case .command(let key?, _?): key.keysMax == nil ? .keyAndFence : .keyWithLimitAndFence
     case .coordination: .coordination
     case .leaseExtension: .leaseExtension
-    case .timer: .timer
+    case .timer, .comparison: .timer
+    case .undoNotice: .undoNotice
     case .report: .report
     case .application: .application
     }
@@ -125,7 +131,10 @@ extension WriteEnvelope {
       self.body = try .command(key: key, fence: Fence(from: &reader))
     case .coordination: self.body = try .coordination(Coordination.decode(reader))
     case .leaseExtension: self.body = try .leaseExtension(Coordination.decode(reader))
-    case .timer: self.body = try .timer(reader.readStamp())
+    case .timer:
+      let due: Stamp = try reader.readStamp()
+      self.body = try ComparisonEntry(due, from: &reader).map(Body.comparison) ?? .timer(due)
+    case .undoNotice: self.body = .undoNotice
     case .report:
       self.body = try .report(EffectReport(reader.readStamp(), failure: reader.readOptionalText()))
     case .application: self.body = try .application(reader.readApplicationEntry())
@@ -168,6 +177,8 @@ extension WriteEnvelope {
       writer.write(report.effect)
       writer.write(optional: report.failure)
     case .application(let entry): writer.write(entry)
+    case .comparison(let entry): entry.write(to: &writer)
+    case .undoNotice: break
     }
   }
 }

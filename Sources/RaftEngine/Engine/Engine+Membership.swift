@@ -31,6 +31,7 @@ extension Engine {
     wanted = self.withKnownVersions(wanted, nil)
     if self.configuration.machineVersion != nil {
       terms.featureLevel = Membership.Terms.initialFeatureLevel
+      terms.machineVersion = wanted.terms.machineVersion
     }
     // Every release that can host groups understands envelopes, so a group allows them at once.
     if self.configuration.allowsQuiescence { terms.allowEnvelopes() }

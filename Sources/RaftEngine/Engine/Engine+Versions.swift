@@ -49,14 +49,15 @@ extension Engine {
     }
   }
 
-  /// Appends the membership that allows envelopes if it can.
-  mutating func envelopesWanted() {
-    guard let current = self.effective, !current.terms.hasEnvelopes,
-      self.membersWithoutEnvelopes.isEmpty, self.lead.map(self.canMaintain) == true
+  /// Appends the membership that allows envelopes, and perhaps undoes failed operations, if it can.
+  mutating func envelopesWanted(undoing: Bool) {
+    guard let current = self.effective, self.lead.map(self.canMaintain) == true,
+      current.terms.hasEnvelopes || self.membersWithoutEnvelopes.isEmpty
     else { return }
     var terms = current.terms
     terms.allowEnvelopes()
-    self.proposeTerms(current.with(terms))
+    if undoing { terms.undoFailures() }
+    if terms != current.terms { self.proposeTerms(current.with(terms)) }
   }
 
   private mutating func proposeTerms(_ membership: Membership) {

@@ -262,7 +262,7 @@ package struct Engine: Hashable, Sendable {
     case .shortageChanged(let isShort):
       self.shortageChanged(isShort)
     case .versionWanted(let version): self.versionWanted(version)
-    case .envelopesWanted: self.envelopesWanted()
+    case .envelopesWanted(let undoing): self.envelopesWanted(undoing: undoing)
     case .commitAwaited(let peer, let byWriters): self.commitAwaited(at: peer, byWriters: byWriters)
     case .supportLearned(let support, let peer): self.supportLearned(support, of: peer)
     case .applyingPaused: self.applyingPaused()

@@ -104,8 +104,9 @@ package enum Input: Hashable, Sendable {
   case reversionAllowed(NodeID, RequestID)
   /// The application, or a command, needs this version of the state machine.
   case versionWanted(Int)
-  /// Writers, possibly at other servers, wait for the membership that allows envelopes.
-  case envelopesWanted
+  /// Writers, possibly at other servers, wait for the membership that allows envelopes, and perhaps for the
+  /// one from which failed operations are undone.
+  case envelopesWanted(undoing: Bool)
   /// Readers at this peer wait for the current commit index, or writers for the commit of the next
   /// entries, so its commit notices must not be delayed.
   case commitAwaited(at: NodeID, byWriters: Bool)

@@ -6,7 +6,7 @@ extension Membership.Terms {
 
   /// The version of the state machine under which the commands after this membership are applied.
   ///
-  /// It starts at 1 and never decreases.
+  /// It is at least 1, and never decreases.
   public package(set) var machineVersion: Int {
     get { Int(self.featureLevel >> 16) + 1 }
     set { self.featureLevel = UInt32(newValue - 1) << 16 | self.featureLevel & 0xffff }
@@ -19,10 +19,10 @@ extension Membership.Terms {
     set { self.featureLevel = self.featureLevel & ~0xff | UInt32(newValue) }
   }
 
-  /// Whether values need the legacy encoding that older libraries read: a member may run one, or
-  /// the cluster was created by one and can still be downgraded.
-  package var needsLegacyEncoding: Bool {
-    self.libraryLevel < 3 || self.featureLevel & 0x100 == 0 && self.machineVersion == 1
+  /// Whether a mark may replace a snapshot: no member runs a library without marks, and the cluster
+  /// cannot be downgraded to one.
+  package var allowsMarks: Bool {
+    self.libraryLevel >= 3 && (self.featureLevel & 0x100 != 0 || self.machineVersion > 1)
   }
 
   /// Whether the log may have envelopes after this membership, which older libraries cannot read.
@@ -32,6 +32,14 @@ extension Membership.Terms {
 
   /// Sets ``hasEnvelopes``.
   package mutating func allowEnvelopes() { self.featureLevel |= 0x200 }
+
+  /// Whether an operation in memory that throws is undone after this membership, which older libraries do not do.
+  ///
+  /// It is never switched off again.
+  package var undoesFailures: Bool { self.featureLevel & 0x400 != 0 }
+
+  /// Sets ``undoesFailures``.
+  package mutating func undoFailures() { self.featureLevel |= 0x400 }
 
   /// The feature level of a new cluster.
   package static let initialFeatureLevel: UInt32 = 0x100 | 3

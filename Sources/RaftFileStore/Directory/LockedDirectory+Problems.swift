@@ -55,10 +55,16 @@ extension GroupLog: ProblemStore {
 }
 
 extension LogWriter {
-  /// The error if the segment that is being written is gone, which explains any other one; blocks.
+  /// The error if the segment that is being written is gone; blocks.
   var lostSegment: StorageError? {
     (try? self.current.file())?.isGone(from: self.current.path) == true
       ? .lostFile(self.current.path) : nil
+  }
+
+  /// The error to report for a failure of the writer, which is that of a missing file if there is one; blocks.
+  func cause(of error: StorageError) -> StorageError {
+    guard !self.isReplaced, let path = self.missingFile else { return error }
+    return .lostFile(path)
   }
 
   /// A file that the next start needs, and that is gone; blocks.

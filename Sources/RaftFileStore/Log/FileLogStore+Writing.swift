@@ -82,7 +82,7 @@ extension FileLogStore {
       return try writer.withLock { (writer) throws(StorageError) in
         // After a failure no call may use the files again.
         guard var open = writer.take() else { return false }
-        do throws(StorageError) { try body(&open) } catch { throw open.lostSegment ?? error }
+        do throws(StorageError) { try body(&open) } catch { throw open.cause(of: error) }
         writer = consume open
         return true
       }

@@ -62,6 +62,8 @@ struct LogWriter: Sendable {
   var index: SegmentIndex
   /// Whether the index may lack memberships of gaps; the segment is not completed meanwhile.
   var isIndexPartial: Bool
+  /// Whether a rewritten log has taken the place of these segments, so that the store removes them itself.
+  var isReplaced: Bool = false
   /// Where the vote was last repeated, so that it is known after a hole; `nil` if it never is.
   private var voteOffset: Int?
   var syncedEnd: SyncedEnd

@@ -78,6 +78,7 @@ extension LogWriter {
       try? files.remove(path)
       throw StorageError(error)
     }
+    self.isReplaced = true
     let recovered = try LogRecovery(
       directory: directory, identity: self.identity, reserve: self.reserve
     ).run()

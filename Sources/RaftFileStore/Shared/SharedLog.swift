@@ -286,7 +286,7 @@ final class SharedLog: Sendable {
         writer = (log, compaction)
         return true
       } catch {
-        failure.fulfill(log.lostSegment ?? error)
+        failure.fulfill(log.cause(of: error))
         return false
       }
     }

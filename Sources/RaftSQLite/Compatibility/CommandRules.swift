@@ -71,6 +71,14 @@ final class CommandRules: WritingRules {
     try self.connection.runInternal("DELETE FROM _raft_notes WHERE 0")
   }
 
+  /// Runs a step without foreign keys, since the entries of every release must keep their effect.
+  func migrate(_ step: String, in database: SQLiteDatabase) throws {
+    self.needsKeyCheck = true
+    self.connection.enforceForeignKeys(false)
+    defer { self.connection.enforceForeignKeys(true) }
+    try database.execute(SQL(text: step))
+  }
+
   private func add(work: Int) {
     self.work += work
     guard self.work > self.workLimit, self.verdict == nil else { return }

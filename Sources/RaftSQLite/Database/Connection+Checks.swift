@@ -7,14 +7,7 @@ protocol WritingRules: StatementRules {
   /// Whether existing rows may violate a foreign key without SQLite having counted them.
   var needsKeyCheck: Bool { get set }
   /// Runs one migration, after which foreign keys must be checked.
-  func migrating(_ step: () throws -> Void) throws
-}
-
-extension WritingRules {
-  func migrating(_ step: () throws -> Void) throws {
-    self.needsKeyCheck = true
-    try step()
-  }
+  func migrate(_ step: String, in database: SQLiteDatabase) throws
 }
 
 extension Connection {
@@ -27,6 +20,14 @@ extension Connection {
       throw StorageError(.foreign, "the database has no table _raft_state")
     }
     return Int(clamping: number)
+  }
+
+  /// Makes every version of SQLite convert a real number to a text with 15 digits.
+  ///
+  /// Newer ones write 17, so that a `TEXT` column would store the `Decimal` 39.148107041545 as
+  /// 39.148107041545003. Commands that every replica runs keep the default, since logs hold them.
+  func limitDigitsOfReals() {
+    _ = raft_sqlite_configure(self.handle, raft_sqlite_real_digits, 15)
   }
 
   /// A column of a query of the library; unlike those of `runInternal`, errors of SQL name no file.

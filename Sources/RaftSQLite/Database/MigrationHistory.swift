@@ -60,7 +60,7 @@ struct MigrationHistory {
   ]
 
   /// The tokens as SQLite reads them, without white space and comments.
-  private static func tokens(of text: String) -> [ArraySlice<UInt8>] {
+  static func tokens(of text: String) -> [ArraySlice<UInt8>] {
     var rest: ArraySlice<UInt8> = Array(text.utf8)[...]
     var tokens: [ArraySlice<UInt8>] = []
     while let byte = rest.first {

@@ -260,6 +260,7 @@ final class Readers: Sendable {
     if reader.connection == nil {
       try self.extensions.add(to: connection.handle)
       try connection.loadSettings()
+      connection.limitDigitsOfReals()
     }
     reader.connection = connection
     try onDisk { try connection.run(.begin) }

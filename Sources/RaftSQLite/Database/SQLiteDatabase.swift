@@ -95,10 +95,13 @@ public struct SQLiteDatabase {
 
   /// In a command, runs those of the migrations that have not run before; returns how many.
   ///
-  /// Pass all migrations in their order, and only ever append. A shorter list does nothing. Foreign
-  /// keys have no actions during migrations; the command fails if more rows of a table violate them afterwards.
-  /// It also fails if a step has `PRAGMA foreign_keys = ON`, and rows get another parent for lack of an action.
-  /// Unless its `workLimit` is below the default, that grows by eight times the size of the database.
+  /// Pass all migrations in their order, and only ever append. A shorter list does nothing.
+  ///
+  /// Foreign keys and their actions work as in other SQL, but dropping a table deletes no rows that refer to it.
+  /// Where every replica runs the command, they have no actions. In either case, the command fails if more rows
+  /// of a table violate them afterwards.
+  ///
+  /// Unless the command's `workLimit` is below the default, that grows by eight times the size of the database.
   ///
   /// - Throws: ``SQLiteError`` also if a migration differs from the one that ran in its place. The amount of white
   ///   space makes no difference, even within quotes, nor do comments where only the leader runs the command.
@@ -111,12 +114,9 @@ public struct SQLiteDatabase {
     if let index = differing.first { throw SQLiteError.differentMigration(at: index) }
     let done: [String] = history.steps
     guard migrations.count > done.count else { return 0 }
-    // Dropping a table in order to rebuild it would delete the rows that refer to it.
-    self.connection.enforceForeignKeys(false)
-    defer { self.connection.enforceForeignKeys(true) }
     for (number, migration) in zip(1..., migrations).dropFirst(done.count) {
       do {
-        try rules.migrating { try self.execute(SQL(text: migration)) }
+        try rules.migrate(migration, in: self)
       } catch let error as SQLiteError {
         throw SQLiteError(
           error.kind, "migration \(number): \(error)", extendedCode: error.extendedCode)

@@ -116,7 +116,8 @@ enum Sandbox {
     return objections
   }
 
-  private static func isShadow(_ table: String, in handle: OpaquePointer) -> Bool {
+  /// Whether a virtual table keeps its content in this table.
+  static func isShadow(_ table: String, in handle: OpaquePointer) -> Bool {
     // Older versions have no pragma for it. In defensive mode, all reject this statement.
     ["main", "temp"].contains { schema in
       var statement: OpaquePointer?

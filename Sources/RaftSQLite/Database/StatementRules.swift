@@ -19,6 +19,8 @@ extension Connection {
     var isPragma = false
     /// The tables, in lower case, from which it or a trigger deletes; dropping a table or an index counts too.
     var deletedTables: Set<String> = []
+    /// The tables, in lower case, that it or a trigger updates; noted only in a migration.
+    var updatedTables: Set<String> = []
     /// Whether it can bring a trigger and a shadow table together.
     var needsTriggerCheck = false
     var control: CommandScript.Control?

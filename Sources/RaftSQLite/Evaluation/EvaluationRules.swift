@@ -30,9 +30,9 @@ final class EvaluationRules: WritingRules, LocalLimits {
   private(set) var script = CommandScript()
   /// Whether it has changed `auto_vacuum` in a way that takes effect only with a `VACUUM`.
   private var needsVacuum = false
-  private var isMigrating = false
-  /// `nil` unless the running migration has turned foreign keys on.
-  private var skippedActions: SkippedActions?
+  /// `nil` unless a migration is running.
+  private var migrationKeys: MigrationKeys?
+  private var isMigrating: Bool { self.migrationKeys != nil }
   /// Those from before its migrations.
   private var formerOrphans: Orphans?
   private unowned let connection: Connection
@@ -66,7 +66,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     self.connection.resetMemory()
   }
 
-  func migrating(_ step: () throws -> Void) throws {
+  func migrate(_ step: String, in database: SQLiteDatabase) throws {
     if !self.needsKeyCheck {
       // A lower limit was chosen on purpose.
       if self.workLimit >= 100_000_000 {
@@ -74,15 +74,24 @@ final class EvaluationRules: WritingRules, LocalLimits {
       }
       self.formerOrphans = try Orphans(in: self.connection, under: self)
     }
-    (self.isMigrating, self.needsKeyCheck, self.needsReload) = (true, true, true)
-    // The migrations end with foreign keys enforced.
-    defer { (self.isMigrating, self.ignoresForeignKeys, self.savepointsOfStep) = (false, false, 0) }
-    defer { self.skippedActions.take()?.stop() }
-    try step()
-    try self.skippedActions?.check(under: self)
-    guard self.script.hasChangedConnection else { return }
+    let keys = MigrationKeys(ofStep: step)
+    (self.migrationKeys, self.needsKeyCheck, self.needsReload) = (keys, true, true)
+    self.connection.enforceForeignKeys(keys.areEnforced)
+    defer {
+      (self.migrationKeys, self.ignoresForeignKeys, self.savepointsOfStep) = (nil, false, 0)
+      self.connection.enforceForeignKeys(true)
+    }
+    let wasDeferring: Bool = try self.connection.setting("defer_foreign_keys") == 1
+    try database.execute(SQL(text: step))
     // A step must do the same whether or not the one before it runs in the same command.
-    try self.script.checkSettings { $0 == "foreign_keys" ? 1 : try self.connection.setting($0) }
+    let foreignKeys: UInt64 = self.migrationKeys?.areOff == true ? 0 : 1
+    try self.script.checkSettings {
+      $0 == "foreign_keys" ? foreignKeys : try self.connection.setting($0)
+    }
+    if !wasDeferring, try self.connection.setting("defer_foreign_keys") == 1 {
+      try self.connection.runInternal("PRAGMA defer_foreign_keys = 0")
+    }
+    guard self.script.hasChangedConnection else { return }
     for (name, value) in CommandScript.settings where name != "foreign_keys" {
       try self.connection.runInternal(SQL(text: "PRAGMA \(name) = \(value)"))
     }
@@ -143,6 +152,9 @@ final class EvaluationRules: WritingRules, LocalLimits {
       if action.second.hasPrefix(CommandRules.prefix) { objection = Sandbox.reserved }
     case SQLITE_READ, SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE:
       if action.code == SQLITE_DELETE { traits.deletedTables.insert(action.first) }
+      if action.code == SQLITE_UPDATE, self.isMigrating {
+        traits.updatedTables.insert(action.first)
+      }
       if action.first.hasPrefix(CommandRules.prefix) {
         objection = "the library's tables are not allowed in a command"
       } else if action.first == "sqlite_master" || action.first == "sqlite_temp_master" {
@@ -207,7 +219,6 @@ final class EvaluationRules: WritingRules, LocalLimits {
     }
     if !traits.deletedTables.isEmpty { self.hasDeleted = true }
     try self.vacuumIfDue()
-    try self.skippedActions?.willRun(traits)
     var control = traits.control
     if case .setting(let name, _) = control {
       guard name != "max_page_count" || !self.wantsVacuum || self.isMigrating else {
@@ -229,6 +240,12 @@ final class EvaluationRules: WritingRules, LocalLimits {
       try self.script.note(control, isWrite: !isRead && !traits.isPragma)
     }
     if traits.needsTriggerCheck { self.formerObjections = try self.objectionsToTriggers() }
+    if let keys = self.migrationKeys,
+      try keys.areEnforced(for: traits, in: self.connection) != keys.areEnforced
+    {
+      // This makes SQLite compile the statement again.
+      self.connection.enforceForeignKeys(!keys.areEnforced)
+    }
     self.steps.append(0)
   }
 
@@ -275,11 +292,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
       self.ignoresForeignKeys = Connection.meaning(of: value, for: "foreign_keys") == 0
       self.connection.enforceForeignKeys(!self.ignoresForeignKeys)
     case .setting("foreign_keys", let value) where self.isMigrating:
-      let isOn: Bool = Connection.meaning(of: value, for: "foreign_keys") == 1
-      if isOn, self.skippedActions == nil {
-        self.skippedActions = SkippedActions(in: self.connection)
-      }
-      self.skippedActions?.areRequested = isOn
+      self.migrationKeys?.areOff = Connection.meaning(of: value, for: "foreign_keys") == 0
     case .setting("auto_vacuum", let value):
       let wanted = Connection.meaning(of: value, for: "auto_vacuum")
       self.needsVacuum = wanted != (try? self.connection.setting("auto_vacuum"))
@@ -291,6 +304,7 @@ final class EvaluationRules: WritingRules, LocalLimits {
     if !self.connection.isInTransaction, self.verdict == nil {
       self.verdict = self.connection.rollbackError
     }
+    if let keys = self.migrationKeys { self.connection.enforceForeignKeys(keys.areEnforced) }
     guard traits.needsTriggerCheck, self.verdict == nil else { return }
     let objections = (try? self.objectionsToTriggers()) ?? ["the triggers cannot be checked"]
     if let reason = objections.subtracting(self.formerObjections).min() {

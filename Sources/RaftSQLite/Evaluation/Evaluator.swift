@@ -31,6 +31,7 @@ final class Evaluator {
     do throws(StorageError) {
       let connection = try Connection(self.path, vfs: self.files.system)
       try self.extensions.add(to: connection.handle)
+      connection.limitDigitsOfReals()
       // Nothing else changes the pages that it sees, so with an exclusive lock its cache stays valid.
       try connection.runInternal(
         """
@@ -137,7 +138,11 @@ final class Evaluator {
           throw SQLiteError(.rejected, Sandbox.reserved)
         }
         // This checks the deferred foreign keys.
-        try connection.run(.commit)
+        do { try connection.run(.commit) } catch {
+          // If the time is over, SQLite says only "interrupted", so let the rules name that limit.
+          _ = rules.allows(memory: 0)
+          throw rules.verdict ?? error
+        }
       }
       return output
     }

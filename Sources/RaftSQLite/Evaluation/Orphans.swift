@@ -34,7 +34,7 @@ struct Orphans {
       if before == nil { spare -= count }
       guard spare >= 0, count <= (try before?.get() ?? count) else {
         throw .foreignKey(
-          " in \(table): foreign keys have no actions in a migration, so change those rows in it too"
+          " in \(table): the migration leaves rows without a parent, so change those rows in it too"
         )
       }
     }

@@ -7,6 +7,8 @@ import RaftPlatform
 /// Turns a database file or a dump into a file with the library's pages and tables, beside the database.
 final class DatabaseImport: PageSource, @unchecked Sendable {
   static let suffix = "-import"
+  /// The name of the row in `_raft_settings` that says that a database comes from an import.
+  static let mark: String = "imported"
   private static let tablesQuery =
     "SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0"
   private static let sideFiles = ["", "-journal", "-wal", "-shm"]
@@ -43,6 +45,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
       try self.checkLength()
     }
     var settings = settings
+    settings[Self.mark] = 1
     try self.withConnection(to: self.path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE) { handle in
       try self.run(
         "PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = PERSIST; PRAGMA synchronous = OFF; PRAGMA secure_delete = 0",
@@ -58,7 +61,7 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     }
     // A new connection sees the virtual tables of a dump, and has none of its settings.
     try self.withConnection(to: self.path, SQLITE_OPEN_READWRITE) { handle in
-      if !settings.isEmpty { try self.run(CommandScript.text(storing: settings), on: handle) }
+      try self.run(CommandScript.text(storing: settings), on: handle)
       try self.finish(handle)
       if let history {
         let rows = zip(1..., history).map { number, step in
@@ -260,14 +263,13 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
     }
     // This also compares the indexes with their table, but needs all their functions and collations.
     try self.run("PRAGMA ignore_check_constraints = ON", on: handle)
-    // SQLite takes a name that begins like a number for the limit of a check of all tables.
+    // Older versions of SQLite take a name that begins like a number for the limit of a check of all
+    // tables, so such a table gets that check. Newer ones need the limit without quotes.
     let tables = try self.run(Self.tablesQuery, on: handle).map {
-      "+-0123456789".contains($0.first ?? "a") ? "1000" : $0
+      "+-0123456789".contains($0.first ?? "a") ? "1000" : Sandbox.quoted($0)
     }
     for table in Set(tables).sorted() {
-      guard
-        let findings = try? self.run("PRAGMA integrity_check(\(Sandbox.quoted(table)))", on: handle)
-      else {
+      guard let findings = try? self.run("PRAGMA integrity_check(\(table))", on: handle) else {
         let reason = String(cString: sqlite3_errmsg(handle))
         let advice = reason.contains("function") ? "; pass that function to the machine" : ""
         throw self.error("the check of its rows and indexes has failed: \(reason)\(advice)")

@@ -16,11 +16,11 @@ extension RaftServer {
   ///
   /// - Parameters:
   ///   - path: The file. Its content is not changed, and the application may have it open.
-  ///   - replacing: Whether to replace a state that has tables. Idempotency keys, locks and a quota stay.
+  ///   - replacing: Whether to replace a state that has rows, or comes from an import. Empty tables are replaced
+  ///     anyway, unless one with `AUTOINCREMENT` has had rows. Idempotency keys, locks and a quota stay.
   ///   - progress: Gets the share of the work that is done, from 0 to 1; it must be quick.
-  /// - Returns: `false` if the cluster has tables already, and they were not to be replaced.
+  /// - Returns: `false` if the cluster has rows or an earlier import, which were not to be replaced.
   /// - Throws: ``SQLiteError`` if the file cannot be imported; `ClusterError`.
-  @discardableResult
   public func importDatabase<Command>(
     from path: String, replacing: Bool = false,
     progress: @escaping @Sendable (Double) -> Void = { _ in }
@@ -33,10 +33,9 @@ extension RaftServer {
   /// - Parameters:
   ///   - path: The file.
   ///   - count: How many of the application's migrations the file has.
-  ///   - replacing: Whether to replace a state that has tables.
+  ///   - replacing: Whether to replace a state that has rows, or comes from an import.
   ///   - progress: Gets the share of the work that is done.
-  /// - Returns: `false` if the cluster has tables already, and they were not to be replaced.
-  @discardableResult
+  /// - Returns: `false` if the cluster has rows or an earlier import, which were not to be replaced.
   public func importDatabase<Application: SQLiteApplication>(
     from path: String, migratedThrough count: Int, replacing: Bool = false,
     progress: @escaping @Sendable (Double) -> Void = { _ in }
@@ -56,7 +55,7 @@ extension RaftServer {
   ) async throws -> Bool where Machine == SQLiteMachine<Command> {
     guard !Preparation.isRepeated.get() else { return false }
     let store = try await self.read(named: nil, .linearizable, within: .seconds(60)) { $0.store }
-    if !replacing, try await store.inspect({ try $0.connection.hasTables() }) { return false }
+    if !replacing, try await store.inspect({ try $0.connection.isInUse() }) { return false }
     let thread = try BackgroundThread(named: "raft-import")
     let time = TestThread.time
     let copy: DatabaseImport
@@ -110,11 +109,50 @@ extension DatabaseImport {
   }
 }
 
+extension Connection {
+  /// Whether the database has something that an import must not replace unasked.
+  ///
+  /// An earlier import counts even without rows, and so does a counter of `AUTOINCREMENT` that has
+  /// advanced. A program that imports at each start would otherwise bring back the rows that it has deleted.
+  fileprivate func isInUse() throws(StorageError) -> Bool {
+    let query: SQL =
+      "SELECT name FROM main.sqlite_master WHERE type = 'table' AND name NOT GLOB 'sqlite_*'"
+    let tables: [String] = try self.runInternal(query).compactMap { $0[0].text }
+    if tables.contains("_raft_settings"), try self.hasTables() {
+      let mark: SQL = "SELECT 1 FROM main._raft_settings WHERE name = \(DatabaseImport.mark)"
+      if try !self.runInternal(mark).isEmpty { return true }
+    }
+    let sequences: SQL = "SELECT 1 FROM main.sqlite_master WHERE name = 'sqlite_sequence'"
+    if try !self.runInternal(sequences).isEmpty {
+      // Copying an empty table, as a migration may, leaves a counter at 0.
+      let advanced: SQL = "SELECT 1 FROM main.sqlite_sequence WHERE seq > 0 LIMIT 1"
+      if try !self.runInternal(advanced).isEmpty { return true }
+    }
+    // Even an empty virtual table has rows in its shadow tables.
+    for table in tables
+    where !table.hasPrefix(CommandRules.prefix) && !Sandbox.isShadow(table, in: self.handle) {
+      if try self.hasRows(in: table) { return true }
+    }
+    return false
+  }
+
+  /// Also `true` for a virtual table that cannot be scanned.
+  private func hasRows(in table: String) throws(StorageError) -> Bool {
+    do {
+      let query: String = "SELECT 1 FROM main.\(Sandbox.quoted(table)) LIMIT 1"
+      return try !self.texts(of: query, column: 0).isEmpty
+    } catch {
+      if let failure = error as? StorageError { throw failure }
+      return true
+    }
+  }
+}
+
 extension SQLiteStore {
   fileprivate func replacement(
     by copy: DatabaseImport, onlyIfEmpty: Bool, progress: @escaping (Double) -> Void
   ) throws(StorageError) -> (any StateChange)? {
-    if onlyIfEmpty, try self.use({ try $0.connection.hasTables() }) { return nil }
+    if onlyIfEmpty, try self.use({ try $0.connection.isInUse() }) { return nil }
     return try self.makeBase(of: copy, progress: progress) { copy.statePage }
   }
 }

@@ -270,8 +270,8 @@ extension SQLiteMachine: ResponseCoding {
 
   private static var operationCoder: ResponseCoder<SQLiteResponse<OperationResult>> {
     ResponseCoder { response, writer in
-      if case .success(let result) = response, let bytes = DirectCoding.bytes(of: result) {
-        writer.write(bytes)
+      if case .success(let result) = response, let bytes = result.bytes(for: &writer) {
+        writer.write(DirectCoding.success(with: bytes))
       } else {
         writer.encode(response)
       }

@@ -116,10 +116,7 @@ extension SQLiteDatabase {
       _ = try self.connection.run(update, under: nil) { _, _ in }
     }
     guard let correction else { return }
-    // Dropping a table in order to rebuild it would delete the rows that refer to it.
-    self.connection.enforceForeignKeys(false)
-    defer { self.connection.enforceForeignKeys(true) }
-    try rules.migrating { try self.execute(SQL(text: correction)) }
+    try rules.migrate(correction, in: self)
   }
 
   /// Compares the applied migrations with these; throws if a repair would run a step a second time.

@@ -14,18 +14,17 @@ import Synchronization
 /// ```
 ///
 /// Servers, hosts and clients take the machine as their type, as in `RaftClient<Shop.Machine>`.
-public protocol SQLiteApplication: RaftApplication, MigrationsDeclaration {
+public protocol SQLiteApplication: RaftApplication {
   /// The newest version of the operations, as `StateMachine.version`; 1 by default.
   static var version: Int { get }
 
   /// The fields that earlier versions wrote, as `StateMachine.retiredFields`; none by default.
   static var retiredFields: Set<String> { get }
 
-  /// The steps of the schema; none by default.
+  /// The steps of the schema.
   ///
-  /// Declare the property with this type. One with another type has no effect, and causes a warning at each start.
   /// A `RaftServer` or `RaftHost` runs them before any operation, timer or query of this build meets the database.
-  @_disfavoredOverload  // An application may have its own property with this name.
+  /// An application that has no schema, or migrates it in its operations, declares `[]`.
   static var migrations: SQLiteMigrations { get }
 }
 
@@ -37,9 +36,6 @@ extension SQLiteApplication {
   public static var version: Int { 1 }
   /// No field was removed.
   public static var retiredFields: Set<String> { [] }
-  /// The application has no schema, or migrates it in its operations.
-  @_disfavoredOverload
-  public static var migrations: SQLiteMigrations { [] }
 }
 
 /// A transaction of a ``SQLiteApplication``, with its own response and its own error.

@@ -36,15 +36,8 @@ struct JSONValueDecoder: Decoder, SingleValueDecodingContainer {
       found = self.number(Float.self)
     } else if let integer = type as? any FixedWidthInteger.Type {
       if case .number(let number) = self.json { found = Self.whole(number, as: integer) }
-    } else if let known = FoundationType(type) {
-      let stored: SQLValue? =
-        switch self.json {
-        case .string(let text) where known == .data: Base64.bytes(of: text).map { .blob($0) }
-        case .string(let text): .text(text)
-        case .number(let number) where known == .decimal: .text(number.text)
-        default: nil
-        }
-      if let stored, let value = known.value(type, of: stored) { return value }
+    } else if let known = type as? any FoundationValue.Type {
+      if let value = known.init(json: self.json) { found = value }
       hint = known.expectation
     } else {
       return try Value(from: self)

@@ -44,6 +44,56 @@ struct RowContainer<Key: CodingKey>: KeyedDecodingContainerProtocol {
     try self.decodePlainIfPresent(key)
   }
 
+  // The standard library has a default for each of these types, which takes a missing column for `nil`.
+
+  func decodeIfPresent(_ type: Float.Type, forKey key: Key) throws -> Float? {
+    try self.decodeOptional(type, key)
+  }
+
+  func decodeIfPresent(_ type: Int8.Type, forKey key: Key) throws -> Int8? {
+    try self.decodeOptional(type, key)
+  }
+
+  func decodeIfPresent(_ type: Int16.Type, forKey key: Key) throws -> Int16? {
+    try self.decodeOptional(type, key)
+  }
+
+  func decodeIfPresent(_ type: Int32.Type, forKey key: Key) throws -> Int32? {
+    try self.decodeOptional(type, key)
+  }
+
+  func decodeIfPresent(_ type: Int128.Type, forKey key: Key) throws -> Int128? {
+    try self.decodeOptional(type, key)
+  }
+
+  func decodeIfPresent(_ type: UInt.Type, forKey key: Key) throws -> UInt? {
+    try self.decodeOptional(type, key)
+  }
+
+  func decodeIfPresent(_ type: UInt8.Type, forKey key: Key) throws -> UInt8? {
+    try self.decodeOptional(type, key)
+  }
+
+  func decodeIfPresent(_ type: UInt16.Type, forKey key: Key) throws -> UInt16? {
+    try self.decodeOptional(type, key)
+  }
+
+  func decodeIfPresent(_ type: UInt32.Type, forKey key: Key) throws -> UInt32? {
+    try self.decodeOptional(type, key)
+  }
+
+  func decodeIfPresent(_ type: UInt64.Type, forKey key: Key) throws -> UInt64? {
+    try self.decodeOptional(type, key)
+  }
+
+  func decodeIfPresent(_ type: UInt128.Type, forKey key: Key) throws -> UInt128? {
+    try self.decodeOptional(type, key)
+  }
+
+  func decodeIfPresent<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value? {
+    try self.decodeOptional(type, key)
+  }
+
   func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
     try self.column(key).decode(type)
   }
@@ -65,11 +115,28 @@ struct RowContainer<Key: CodingKey>: KeyedDecodingContainerProtocol {
 
   @inline(__always)
   private func decodePlainIfPresent<Value: PlainColumn>(_ key: Key) throws -> Value? {
-    guard let index = self.row.table.index(of: key.stringValue) else { return nil }
+    guard let stored = try self.optionalValue(of: key) else { return nil }
+    return try Value(plain: stored) ?? self.column(key).decode(Value.self)
+  }
+
+  private func decodeOptional<Value: Decodable>(_ type: Value.Type, _ key: Key) throws -> Value? {
+    guard try self.optionalValue(of: key) != nil else { return nil }
+    return try self.column(key).decode(type)
+  }
+
+  /// The value in the column of an optional property; `nil` for `NULL`.
+  @inline(__always)
+  private func optionalValue(of key: Key) throws -> SQLValue? {
+    guard let index = self.row.table.index(of: key.stringValue) else {
+      guard !SQLValue.isLenient else { return nil }
+      guard self.row.table.isOnTrial else { throw self.missing(key) }
+      // The trial goes on, to find out whether a later property reads the column.
+      self.row.table.postponedError = self.missing(key)
+      return nil
+    }
     self.row.table.isRead = true
     let stored: SQLValue = self.value(at: index)
-    guard stored.kind != .null else { return nil }
-    return try Value(plain: stored) ?? self.column(key).decode(Value.self)
+    return stored.kind == .null ? nil : stored
   }
 
   /// Finds the column of a property, and notes that it is read.

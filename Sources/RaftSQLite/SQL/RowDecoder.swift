@@ -77,7 +77,7 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
       let text = try self.value.text
     {
       found = DateText.timestamp(of: text)
-    } else if let known = FoundationType(type) {
+    } else if let known = type as? any FoundationValue.Type {
       return try self.decode(type, known)
     } else {
       return try self.decodeParts(type)
@@ -87,20 +87,21 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
   }
 
   /// Decodes a Foundation type, such as a date, from its usual representation in SQL.
-  private func decode<Value: Decodable>(_ type: Value.Type, _ known: FoundationType) throws -> Value
+  private func decode<Value: Decodable>(_ type: Value.Type, _ known: any FoundationValue.Type)
+    throws -> Value
   {
     let stored = try self.value
-    var value = known.value(type, of: stored)
+    var value = known.init(stored: stored) as? Value
     if let number = stored.nearestReal {
       // A program's own `SQLBindable` conformance may store numbers differently, such as seconds
       // since 2001, or cents. The decoded value must therefore bind to the stored number again.
       func bound(_ value: Value?) -> Double? {
         value.flatMap { ($0 as? any SQLBindable)?.sqlValue.nearestReal }
       }
-      if known == .date, let date = try? Value(from: self),
-        bound(date) == number || SQLValue.isLenient
+      if let exact = try self.number(Double.self), let own = known.init(ownNumber: exact) as? Value,
+        bound(own) == number || SQLValue.isLenient
       {
-        return date
+        return own
       }
       if let other = bound(value), other != number { value = nil }
     }
@@ -119,7 +120,10 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
     let trial = RowDecoder(columns: self.table.names, values: [try self.value])
     trial.table.isOnTrial = true
     let result = Result { try Value(from: trial) }
-    guard !trial.table.isRead else { return try result.get() }
+    if trial.table.isRead {
+      if let error = trial.table.postponedError { throw error }
+      return try result.get()
+    }
     if SQLValue.isLenient, case .success(let value) = result { return value }
     return try self.json(for: type).decode(type)
   }

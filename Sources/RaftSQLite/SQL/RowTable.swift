@@ -22,6 +22,8 @@ final class RowTable {
   /// Set during the attempt to decode the only column as a property of the value, and not as its
   /// JSON.
   @exclusivity(unchecked) var isOnTrial: Bool = false
+  /// The error for an optional property without a column, which counts only if the trial reads the column.
+  var postponedError: DecodingError?
   /// Whether a decoder has asked for a value.
   @exclusivity(unchecked) var isRead: Bool = false
   /// The cache of properties, in the order in which they were first asked for.

@@ -1,8 +1,6 @@
 #if SQLite
 public import Raft
 
-// A bare `Timestamp` is bound as its nanoseconds, and stored data relies on that. But any number is less than
-// any of SQLite's texts for times, so a comparison of the two silently has the same result for all rows.
 extension SQL.StringInterpolation {
   /// Adds a time in UTC as a text such as `2026-05-09 06:13:20.250`, which compares with `datetime('now')`.
   ///
@@ -10,27 +8,34 @@ extension SQL.StringInterpolation {
   public mutating func appendInterpolation(date time: Timestamp?) {
     self.appendInterpolation(time.flatMap(DateText.text))
   }
+}
 
-  /// Adds the nanoseconds since 1970.
+// A bare `Timestamp` must not compile. It would be a number, which is less than any of SQLite's texts for
+// times, so a comparison of the two would silently have the same result for all rows.
+//
+// These overloads cannot be unavailable, because the compiler would then choose the one for any `Encodable`.
+// Instead, `_const` makes the call an error, and the deprecation says what to write.
+extension SQL.StringInterpolation {
+  /// Does not compile: write `\(date: time)` or `\(time.nanoseconds)`.
   @available(
     *, deprecated,
     message:
-      "write \\(date: time) for a text that compares with datetime(), or \\(time.nanoseconds) for the integer that this binds"
+      "write \\(date: time) for a text that compares with datetime(), or \\(time.nanoseconds) for an integer"
   )
   @_disfavoredOverload
-  public mutating func appendInterpolation(_ time: Timestamp) { self.appendEncoded(time) }
-
-  /// Adds the nanoseconds since 1970, or `NULL`.
-  @available(
-    *, deprecated,
-    message:
-      "write \\(date: time) for a text that compares with datetime(), or \\(time?.nanoseconds) for the integer that this binds"
-  )
-  @_disfavoredOverload
-  public mutating func appendInterpolation(_ time: Timestamp?) {
-    if let time { self.appendEncoded(time) } else { self.appendInterpolation(SQLValue.null) }
+  public mutating func appendInterpolation(_ time: _const Timestamp) {
+    self.appendInterpolation(date: time)
   }
 
-  private mutating func appendEncoded(_ value: some Encodable) { self.appendInterpolation(value) }
+  /// Does not compile: write `\(date: time)` or `\(time?.nanoseconds)`.
+  @available(
+    *, deprecated,
+    message:
+      "write \\(date: time) for a text that compares with datetime(), or \\(time?.nanoseconds) for an integer"
+  )
+  @_disfavoredOverload
+  public mutating func appendInterpolation(_ time: _const Timestamp?) {
+    self.appendInterpolation(date: time)
+  }
 }
 #endif

@@ -43,7 +43,7 @@ public struct SQL: Hashable, Sendable, Codable, ExpressibleByStringInterpolation
     @_disfavoredOverload
     public mutating func appendInterpolation(_ value: some Encodable) {
       do throws(SQLiteError) {
-        self.appendInterpolation(try SQLValue(encoding: value, allowsArray: !self.isAtList))
+        self.appendInterpolation(try SQLValue(interpolating: value, allowsArray: !self.isAtList))
       } catch {
         self.sql.reject(parameter: self.sql.parameters.count, error.message)
         self.appendInterpolation(SQLValue.unstorable)
@@ -174,7 +174,7 @@ public struct SQLResult: Hashable, Sendable, Codable {
   /// Decodes the rows: into properties with the names of the columns, or one column into a value.
   ///
   /// A column holds its value as ``SQLValue/init(encoding:)`` writes it. One that could be misread,
-  /// such as a number for a `Date`, is an error.
+  /// such as a number for a `Date`, is an error. So is a property without a column, even an optional one.
   ///
   /// - Throws: `DecodingError`.
   public func decode<Row: Decodable>(as type: Row.Type = Row.self) throws -> [Row] {

@@ -14,9 +14,9 @@ public enum SQLValue: Hashable, Sendable {
 }
 
 extension SQLValue {
-  /// Whether conversions change values as release 0.3.0 did, instead of rejecting them.
+  /// Whether values are bound and decoded by the looser rules of earlier releases.
   ///
-  /// A command that every replica runs must have the same result on that release and on this one.
+  /// A command that every replica runs must have the same result on all releases since 0.3.0.
   @TaskLocal static var isLenient = false
 
   /// Stands for a value that SQLite cannot store; unlike a flag, it survives being passed on.
@@ -26,18 +26,30 @@ extension SQLValue {
 
   var isNaN: Bool { if case .real(let number) = self { number.isNaN } else { false } }
 
-  /// Converts a value as an interpolation does.
+  /// Converts a value to the form in which an interpolation binds it.
   ///
-  /// A conformance to ``SQLBindable`` comes first. `Date`, `UUID`, `URL` and `Decimal` become texts,
+  /// A conformance to ``SQLBindable`` comes first. `Date`, `UUID` and `URL` become texts, `Decimal` a number,
   /// and `Data` a blob. A type that encodes a single value becomes that, and any other JSON.
+  ///
+  /// Two values that an interpolation rejects have a form here: a `Timestamp` becomes its nanoseconds, and a
+  /// `Decimal` that no number of SQLite holds becomes a text.
   ///
   /// - Throws: ``SQLiteError`` if the value would not come back the same.
   public init(encoding value: some Encodable) throws(SQLiteError) {
-    try self.init(encoding: value, allowsArray: true)
+    try self.init(encoding: value, with: ValueEncoder())
   }
 
-  init(encoding value: some Encodable, allowsArray: Bool) throws(SQLiteError) {
+  /// Converts an interpolated value, unless its statement would misread it.
+  init(interpolating value: some Encodable, allowsArray: Bool) throws(SQLiteError) {
     let encoder = ValueEncoder()
+    try self.init(encoding: value, with: encoder)
+    if let objection = encoder.objection, !Self.isLenient { throw SQLiteError(.invalid, objection) }
+    guard allowsArray || encoder.elements == nil else {
+      throw SQLiteError(.invalid, #"a collection is one value in JSON: write IN (\(each: values))"#)
+    }
+  }
+
+  private init(encoding value: some Encodable, with encoder: ValueEncoder) throws(SQLiteError) {
     do {
       try encoder.encode(value)
       self = try encoder.scalar ?? .text(encoder.json())
@@ -45,9 +57,6 @@ extension SQLValue {
       throw error as? SQLiteError ?? SQLiteError(.invalid, "\(error)")
     }
     guard !self.isNaN else { throw SQLiteError(.invalid, Self.unstorableReason) }
-    guard allowsArray || encoder.elements == nil else {
-      throw SQLiteError(.invalid, #"a collection is one value in JSON: write IN (\(each: values))"#)
-    }
   }
 }
 

@@ -1,13 +1,24 @@
 #if SQLite
+import Raft
+import RaftCodec
 import RaftJSON
 
 /// Turns a `Codable` value into a parameter: a single value as itself, and any other as JSON.
 final class ValueEncoder: Encoder, SingleValueEncodingContainer {
+  /// As a text it would be greater than every number, and a numeric column would round it.
+  private static let longDecimal: String =
+    "SQLite's numbers hold only 15 digits of a Decimal: round it, or bind its description for a TEXT column"
+  /// As a number it would be less than every text for a time.
+  private static let bareTimestamp: String =
+    #"a Timestamp has two forms: write \(date: time) for a text that compares with datetime(), or \(time.nanoseconds)"#
+
   let codingPath: [any CodingKey]
   var userInfo: [CodingUserInfoKey: Any] { [:] }
   private(set) var scalar: SQLValue?
   private(set) var members: [String: ValueEncoder] = [:]
   private(set) var elements: [ValueEncoder]?
+  /// Why a statement would misread the value as its parameter, and what to write instead.
+  private(set) var objection: String?
   /// The JSON of a truth value or a finite number.
   private var literal: String?
   /// How many elements each member of a set or dictionary takes; `nil` if their order counts.
@@ -44,12 +55,14 @@ final class ValueEncoder: Encoder, SingleValueEncodingContainer {
     {
       self.scalar = .real(Double(number))
       if number.isFinite { self.literal = "\(value)" }
-    } else if let known = FoundationType(type) {
-      self.scalar = try known.sqlValue(of: value)
-      if known == .decimal { self.literal = self.scalar?.text }
+    } else if type is any FoundationValue.Type, let known = value as? any FoundationValue {
+      self.scalar = try known.stored()
+      self.literal = known.jsonNumber
+      if self.literal != nil, self.scalar?.kind == .text { self.objection = Self.longDecimal }
     } else if type == SQL.self {
       throw SQLiteError(.invalid, "SQL is not a value: unwrap it, and interpolate each part")
     } else {
+      if type == Timestamp.self { self.objection = Self.bareTimestamp }
       self.unorderedWidth = (type as? any UnorderedMembers.Type)?.width
       try value.encode(to: self)
     }
@@ -61,7 +74,7 @@ final class ValueEncoder: Encoder, SingleValueEncodingContainer {
     switch self.scalar {
     case .null: return "null"
     case .text(let text): return self.literal ?? JSON.string(text).text()
-    case .blob(let bytes): return "\"\(Base64.text(of: bytes))\""
+    case .blob(let bytes): return "\"\(Base64.text(bytes[...]))\""
     case .integer, .real:
       if let literal { return literal }
       throw SQLiteError(.invalid, "JSON has no infinity and no NaN")

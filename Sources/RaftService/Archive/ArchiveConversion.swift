@@ -41,6 +41,8 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
   let machine: @Sendable (HostedReplica, String) throws -> Machine
   /// How many bytes of the newest events each replayed state keeps.
   var eventBytesMax: Int = LogArchive.eventBytesMax
+  /// Whether a state may contradict the digests in its log.
+  var acceptsDifferences: Bool = false
   /// The maximum number of sections in memory at once, unless a single log has more.
   var sectionsMax = 250_000
   /// The bytes of the archive that have been applied, and the expected total, for progress reports.
@@ -77,6 +79,9 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     if self.point == .end, named.isEmpty, let names = self.archive.newestGroups {
       return try await self.writeWithoutRegistry(names, to: output)
     }
+    if self.archive.isOfHost, group == nil, case .index = self.point {
+      throw ClusterError(.invalid, "each group has indexes of its own: name a group, or a time")
+    }
     let plan: Plan =
       try await self.archive.emptyPlan(of: group, at: self.point)
       ?? self.plan(for: group, among: named)
@@ -89,9 +94,6 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
       let states = try await self.write([plan], failures: [:], to: output)
       return ReplayedBackup(
         states: states, removedGroups: [], completeThrough: self.reach(of: [plan]))
-    }
-    if case .index = self.point {
-      throw ClusterError(.invalid, "each group has indexes of its own: name a group, or a time")
     }
     let registry = try await self.registry(by: plan)
     let histories = Dictionary(grouping: self.archive.histories, by: \.number)
@@ -292,7 +294,8 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     var isRead = false
     do {
       return try await ArchiveReplay.run(
-        machine, from: plan.base?.path, logger: logger, eventBytesMax: self.eventBytesMax
+        machine, from: plan.base?.path, logger: logger, eventBytesMax: self.eventBytesMax,
+        checksDigests: !self.acceptsDifferences
       ) { replay in
         report(plan.base?.byteCount ?? 0)
         try await replay.apply(

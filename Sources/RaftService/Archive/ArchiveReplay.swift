@@ -15,14 +15,15 @@ package struct ArchiveReplay<Machine: StateMachine>: Sendable {
   /// Runs the body with the state of a backup, or with an empty machine.
   package static func run<Value>(
     _ machine: Machine, from backup: String?, logger: NodeLogger,
-    eventBytesMax: Int = LogArchive.eventBytesMax, _ body: (Self) async throws -> Value
+    eventBytesMax: Int = LogArchive.eventBytesMax, checksDigests: Bool = false,
+    _ body: (Self) async throws -> Value
   ) async throws -> Value {
     let file = if let backup { try await BackupFile(verifying: backup) } else { BackupFile?.none }
     // The machine runs on threads that a virtual clock does not know.
     let time = TestThread.time
     time?.hold()
     defer { time?.release() }
-    let offline = try OfflineReplay(machine, transport: Unconnected())
+    let offline = try OfflineReplay(machine, transport: Unconnected(), checksDigests: checksDigests)
     offline.node.reportWarnings(to: logger)
     // The other limits only admit writes, and that of the idempotency keys is in the log.
     var limits = ApplicationLimits()

@@ -88,7 +88,7 @@ enum ArchivedPayload: Equatable {
       case .coordination?:
         self = isOfRegistry ? .other : .write(.coordination)
         return
-      case .leaseExtension?, .report?, .application?:
+      case .leaseExtension?, .report?, .application?, .comparison?, .undoNotice?:
         self = .other
         return
       }

@@ -56,14 +56,12 @@ extension LogArchive {
   /// How many bytes of the newest events a replay keeps by default.
   ///
   /// The archive does not record the limit that the servers used.
-  package static let eventBytesMax: Int = 256 << 20
+  @usableFromInline package static let eventBytesMax: Int = 256 << 20
 
   /// Writes an ordinary backup with the state at a point, from the files alone.
   ///
   /// It fires no timer and performs no effect. A state in memory is computed by the operations of
-  /// this build, which must do what they did when the entries were written. It keeps the newest
-  /// 256 MiB of events, which the restored servers trim to their own
-  /// ``ServerOptions/eventBytesMax``.
+  /// this build, and is checked against the digests that the servers have logged up to the point.
   ///
   /// ```swift
   /// try await LogArchive.replay(
@@ -78,37 +76,27 @@ extension LogArchive {
   ///     then.
   ///   - output: A path that is not in use; for a host it becomes a directory. Databases are built
   ///     beside it.
+  ///   - eventBytesMax: How much of the newest events is kept; 256 MiB by default. The restored
+  ///     servers trim them to their own ``ServerOptions/eventBytesMax``.
+  ///   - acceptsDifferences: Whether to write a state that contradicts a digest, as it does after an
+  ///     operation that is not deterministic.
   ///   - progress: Called with the bytes of the archive that are applied.
   ///   - machine: Returns a state machine in its initial state, as for a ``RaftHost``.
   /// - Throws: `ClusterError` with the restorable ranges if the point cannot be restored;
   ///   ``HostBackupError`` if only some groups cannot, in which case the others are written as an
-  ///   incomplete backup; `NodeFailure` if the machine cannot apply an entry; `StorageError`;
-  ///   `CancellationError`.
+  ///   incomplete backup; `NodeFailure` if the machine cannot apply an entry, or contradicts a digest;
+  ///   `StorageError`; `CancellationError`.
   @discardableResult
   public static func replay<Machine: StateMachine>(
     _ path: String, until point: RestorePoint, group: String? = nil, to output: String,
+    eventBytesMax: Int = LogArchive.eventBytesMax, acceptsDifferences: Bool = false,
     progress: (@Sendable (BackupProgress) -> Void)? = nil,
-    machine: @escaping @Sendable (HostedReplica) throws -> Machine
-  ) async throws -> ReplayedBackup {
-    try await Self.replay(
-      path, until: point, group: group, to: output, eventBytesMax: Self.eventBytesMax,
-      progress: progress, machine: machine)
-  }
-
-  /// Writes a backup with the state at a point, and keeps the given amount of the newest events.
-  ///
-  /// Pass the servers' ``ServerOptions/eventBytesMax``. The other parameters are those of
-  /// ``replay(_:until:group:to:progress:machine:)``.
-  @discardableResult
-  public static func replay<Machine: StateMachine>(
-    _ path: String, until point: RestorePoint, group: String? = nil, to output: String,
-    eventBytesMax: Int, progress: (@Sendable (BackupProgress) -> Void)? = nil,
     machine: @escaping @Sendable (HostedReplica) throws -> Machine
   ) async throws -> ReplayedBackup {
     guard eventBytesMax >= 0 else { throw ClusterError(.invalid, "eventBytesMax is negative") }
     return try await Self.replay(
       path, until: point, group: group, to: output, logger: .standardError(level: .warning),
-      eventBytesMax: eventBytesMax, progress: progress
+      eventBytesMax: eventBytesMax, acceptsDifferences: acceptsDifferences, progress: progress
     ) { replica, _ in try machine(replica) }
   }
 
@@ -118,7 +106,7 @@ extension LogArchive {
   package static func replay<Machine: StateMachine>(
     _ path: String, until point: RestorePoint, group: String?, to output: String,
     logger: NodeLogger, eventBytesMax: Int = LogArchive.eventBytesMax,
-    files: any FileSystem = SystemFileSystem(),
+    acceptsDifferences: Bool = false, files: any FileSystem = SystemFileSystem(),
     progress: (@Sendable (BackupProgress) -> Void)? = nil,
     machine: @escaping @Sendable (HostedReplica, _ type: String) throws -> Machine
   ) async throws -> ReplayedBackup {
@@ -135,7 +123,8 @@ extension LogArchive {
       if proven == nil { try await reader.readAll(of: group) }
       return try await ArchiveConversion(
         archive: proven ?? reader.archive(), point: point, scratch: scratch, isChecked: isChecking,
-        logger: logger, progress: progress, machine: machine, eventBytesMax: eventBytesMax
+        logger: logger, progress: progress, machine: machine, eventBytesMax: eventBytesMax,
+        acceptsDifferences: acceptsDifferences
       ).write(group, to: target)
     }
     let result: Result<ReplayedBackup, any Error>

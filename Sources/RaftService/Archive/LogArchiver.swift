@@ -379,7 +379,7 @@ extension RaftServer {
       return nil
     }
     guard let registry = self as? RaftServer<GroupRegistry> else { return [0] }
-    guard let groups = try? await registry.node.read({ $0.groups }) else { return nil }
+    guard let groups = try? await registry.node.inspect({ $0.groups }) else { return nil }
     return Set(groups.compactMap { $1.servers.contains(self.node.id) ? $1.number : nil } + [0])
   }
 }

@@ -77,7 +77,7 @@ extension RaftHost: BackedUpHost {
             "the host has not started its groups: copy its directory while it is stopped")
         }
         // After a restart, the registry here may not have applied the creation of a replica yet.
-        let groups = try await self.registry.node.read { $0.groups }
+        let groups = try await self.registry.node.inspect { $0.groups }
         // Omit a replica whose stored name is corrupt; its group then counts as missing.
         let replicas = self.replicas.all.map { ($0.name, $0.log.group) }.filter { name, number in
           guard let group = groups[name] else {
@@ -101,7 +101,7 @@ extension RaftHost: BackedUpHost {
         }
         let group = try await self.lookUp(name, within: .seconds(5))
         var location = self.location(of: group)
-        location.isSettled = try await self.registry.node.read {
+        location.isSettled = try await self.registry.node.inspect {
           $0.groups[name] == group && $0.unsettled[name] == nil
         }
         return .located(location)
@@ -122,7 +122,7 @@ extension RaftHost: BackedUpHost {
   private func emptyBackup(at time: Timestamp) async throws -> HostBackupInfo {
     HostBackupInfo(
       cluster: self.registry.node.metrics.cluster, node: self.member.id, createdAt: time,
-      machineVersion: try await self.registry.node.read { $0.machineVersion } ?? 1, groups: [])
+      machineVersion: try await self.registry.node.inspect { $0.machineVersion } ?? 1, groups: [])
   }
 
   /// Returns the location of a group, with the best sources for a backup first.

@@ -196,7 +196,8 @@ extension RaftHost {
     let id: NodeID = self.member.id
     while !Task.isCancelled {
       let change: Promise<Void> = self.registryChange.withLock { $0 }
-      let all: [(String, GroupRegistry.Group)]? = try? await self.registry.node.read { registry in
+      let all: [(String, GroupRegistry.Group)]? = try? await self.registry.node.inspect {
+        registry in
         registry.allCounterparts.map { ($0, $1) }
       }
       // A server that is cut off cannot tell which others are down.

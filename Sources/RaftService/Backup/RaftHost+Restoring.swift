@@ -215,7 +215,8 @@ extension RaftHost {
     if let failure {
       // Keep waiting only for a successor, which a failure would discard. An ordinary restore keeps
       // its group, so its client can give up early and repeat later.
-      let isSuccessor: Bool? = try? await self.registry.node.read { [number = log.group] registry in
+      let isSuccessor: Bool? = try? await self.registry.node.inspect {
+        [number = log.group] registry in
         registry.allCounterparts.values.contains { $0.number == number }
       }
       guard (failure as? ClusterError)?.kind == .unavailable, isSuccessor == true,

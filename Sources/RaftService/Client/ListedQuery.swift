@@ -21,15 +21,19 @@ package struct ListedQuery: Sendable {
   package func bytes<Response: Sendable>(of result: Result<Response, some Error>)
     throws(ClusterError) -> [UInt8]
   {
-    do {
-      return switch result {
-      case .success(let response):
-        try self.entry.results.bytes(of: response, readsBack: self.readsResultBack)
-      case .failure(let error): try self.entry.results.bytes(ofFailure: error)
-      }
-    } catch {
-      throw ClusterError(.invalid, "the response of \(self.entry.type) cannot be encoded")
+    var reason: String?
+    switch result {
+    case .success(let response):
+      var writer = PayloadWriter(capacity: 24)
+      writer.checksResponses = true
+      writer.defersReadBack = !self.readsResultBack
+      if self.entry.results.write(response, to: &writer) { return writer.bytes }
+      reason = writer.rejection
+    case .failure(let error):
+      if let bytes = try? self.entry.results.bytes(ofFailure: error) { return bytes }
     }
+    let detail: String = reason.map { ": \($0)" } ?? ""
+    throw ClusterError(.invalid, "the response of \(self.entry.type) cannot be encoded\(detail)")
   }
 
   /// Returns the error for an operation that is listed, but is not a query of `machine`.

@@ -207,6 +207,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
       var writer = PayloadWriter()
       // The canonical encoding omits details of the sender, such as its version of SQLite.
       writer.isCanonical = true
+      writer.checksFields = true
       Machine.encode(command, into: &writer)
       return try writer.checked()
     } catch {
@@ -240,6 +241,7 @@ public final class RaftClient<Machine: StateMachine>: Sendable {
       throw ClusterError(.invalid, "\(Query.self) is not listed in \(Query.State.self).operations")
     }
     var writer = PayloadWriter()
+    writer.checksFields = true
     writer.encode(query)
     if let reason = writer.rejection { throw ClusterError(.invalid, reason) }
     let job = ClientRouter.Job.read(.query(name: entry.name, isLocal: consistency == .local))

@@ -17,6 +17,8 @@ final class HostHealth: Sendable {
     var raisedRevision: UInt64?
     /// The version of the machine that new groups have.
     var machineVersion = 1
+    /// The servers whose heartbeats the creation of a group has awaited in vain.
+    var silentServers: Set<NodeID> = []
     /// Whether the replicas are those that the directory names.
     var isCurrent: Bool { self.firstRevision != nil }
     /// Whether the server has been drained, or is shutting down.

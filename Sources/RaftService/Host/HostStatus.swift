@@ -64,7 +64,7 @@ extension RaftHost {
 
   private var currentStatus: HostStatus {
     get async {
-      let registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
+      let registry = (try? await self.registry.node.inspect { $0 }) ?? GroupRegistry()
       let (present, records) = (self.nodes.present, self.replicas.records)
       let stalled = self.health.stall == nil ? nil : self.member.id
       var groups: [HostStatus.Group] = []
@@ -135,7 +135,7 @@ extension RaftHost {
 
   private var misplacedCount: Int {
     get async {
-      let registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
+      let registry = (try? await self.registry.node.inspect { $0 }) ?? GroupRegistry()
       let count = self.replicaCount(in: registry)
       return registry.groups.count {
         !$1.isBeingRemoved && registry.saferServers(than: $1.servers, count: count) != nil
@@ -262,8 +262,8 @@ extension HostStatus.Group {
       self.problem = "its machine is slow or hangs at entry \(metrics.applied.nextIndex)"
     } else if let shortage = replica?.log.shortage {
       self.problem = shortage.message
-    } else if let divergence = metrics?.divergences.first {
-      self.problem = "\(divergence)"
+    } else if let divergence = metrics?.pastDivergences.first {
+      self.problem = divergence
     } else if let server = absent.first {
       self.problem = "server \(server) does not respond"
     } else if isMoving {

@@ -30,7 +30,7 @@ extension RaftHost {
     let (signals, comparison) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
     async let _: Void = self.backUpSetAsideReplicas(at: signals)
     for await _ in self.registry.node.watch(\.applied) {
-      guard let registry = try? await self.registry.node.read({ $0 }) else { continue }
+      guard let registry = try? await self.registry.node.inspect({ $0 }) else { continue }
       if revision.flatMap(registry.changes(after:)) == nil {
         guard await self.setAsideReplicas(unknownTo: registry) else { return }
         comparison.yield()

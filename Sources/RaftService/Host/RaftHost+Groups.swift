@@ -36,10 +36,10 @@ extension RaftHost {
     until deadline: Deadline
   ) async throws(ClusterError) -> UInt64? {
     try Self.check(name)
-    var registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
+    var registry = (try? await self.registry.node.inspect { $0 }) ?? GroupRegistry()
     if registry.groups[name]?.isBeingRemoved ?? true {
       registry = try await self.registeredState(until: deadline)
-      try await self.raiseNewGroups(in: registry, until: deadline)
+      try await self.raiseNewGroups(in: registry, isRestored: isRestored, until: deadline)
     }
     let response = try await self.assign(until: deadline) {
       .create(
@@ -231,7 +231,7 @@ extension RaftHost {
     until deadline: Deadline, _ reason: String,
     for isDone: @escaping @Sendable (GroupRegistry) -> Bool
   ) async throws(ClusterError) {
-    while (try? await self.registry.node.read(isDone)) != true {
+    while (try? await self.registry.node.inspect(isDone)) != true {
       try await self.pause(until: deadline, reason, .outcomeUnknown, for: .milliseconds(20))
     }
   }

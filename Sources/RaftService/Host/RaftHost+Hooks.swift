@@ -24,7 +24,7 @@ extension RaftHost {
   ///
   /// The job begins after the steps of ``prepareEachReplica(_:)``, and is cancelled when the
   /// replica stops or moves away. After an error it is retried with delays from 0.1 to 30 seconds.
-  /// Once it returns, it is done until the replica starts again. To run it only once per group,
+  /// Once it returns, it is done until the replica starts again. To run it on only one replica of each group,
   /// call ``RaftServer/runOnOneServer(_:lease:_:)`` in it.
   ///
   /// - Precondition: The host does not run yet.

@@ -16,7 +16,7 @@ extension RaftHost {
     while !Task.isCancelled {
       let change = self.registryChange.withLock { $0 }
       await self.replaceCorruptReplicas()
-      let numbers = try? await self.registry.node.read { registry in
+      let numbers = try? await self.registry.node.inspect { registry in
         registry.unsettled.compactMap { registry.groups[$0.key]?.number }
       }
       let led = (numbers ?? []).filter { number in

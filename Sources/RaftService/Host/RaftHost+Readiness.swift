@@ -74,7 +74,7 @@ extension RaftHost {
     guard !state.isForgotten else { return "the server is being removed" }
     let hasRegistry = await self.registry.node.hasLeaderContact
     guard state.isOpen, state.isCurrent || !hasRegistry,
-      let registry = try? await self.registry.node.read({ $0 })
+      let registry = try? await self.registry.node.inspect({ $0 })
     else { return "the server is starting its groups" }
     if let path = self.store.missingFile { return StorageError.lostFile(path).message }
     guard self.health.beat.isWorking else { return "the disk has stalled" }
@@ -218,7 +218,7 @@ extension RaftHost {
   /// Returns the number, a description and the serving servers of each group with a replica on
   /// `server`.
   func groups(on server: NodeID) async -> [(UInt64, String, [NodeID])] {
-    let groups = try? await self.registry.node.read { $0.groups }
+    let groups = try? await self.registry.node.inspect { $0.groups }
     return (groups ?? SortedMap()).compactMap { name, group in
       let isThere = (group.assignments + group.leaving).contains { $0.server == server }
       guard isThere, !group.isBeingRemoved else { return nil }

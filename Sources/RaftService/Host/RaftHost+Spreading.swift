@@ -221,7 +221,7 @@ extension RaftHost {
   /// until the task is cancelled.
   func updateProfiles() async {
     while !Task.isCancelled {
-      if self.registry.node.isLeader, let registry = try? await self.registry.node.read({ $0 }) {
+      if self.registry.node.isLeader, let registry = try? await self.registry.node.inspect({ $0 }) {
         let seen = self.registry.node.metrics.committedMembership
         let news = registry.registered.compactMap { id in
           self.newProfile(of: id, in: registry).map { (id, $0) }

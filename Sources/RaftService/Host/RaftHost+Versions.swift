@@ -68,30 +68,54 @@ extension RaftHost {
     return self.servers.map(\.id).filter { self.heartbeat(of: $0)?.machineVersion ?? 1 < version }
   }
 
-  /// Lets new groups start with the highest version in force in a local group, if all servers
-  /// support it.
-  func raiseNewGroups(in registry: GroupRegistry, until deadline: Deadline)
+  /// Lets new groups start with the highest version that all servers support.
+  ///
+  /// - Parameter isRestored: Whether the group gets the state of a backup, which is no reason to put a
+  ///   version into force.
+  func raiseNewGroups(in registry: GroupRegistry, isRestored: Bool, until deadline: Deadline)
     async throws(ClusterError)
   {
-    guard registry.machineVersion ?? 1 < Self.machineVersionMax(self.options) else { return }
-    let all = self.replicas.running.map(\.server.node.metrics)
-    guard let version = all.map(\.machineVersion).max(), version > registry.machineVersion ?? 1
-    else {
-      return
-    }
-    // A server that is down supports the version if it is a member of a group that has it.
-    let raised = all.filter { $0.machineVersion == version }.compactMap(
-      \.committedMembership.membership)
-    guard self.servers(lacking: version).allSatisfy({ id in raised.contains { $0.isVoter(id) } })
-    else {
-      return
-    }
+    let current = registry.machineVersion ?? 1
+    guard current < Self.machineVersionMax(self.options) else { return }
+    let announced = isRestored ? 1 : try await self.announcedVersion(until: deadline)
+    let version = max(announced, self.provenVersion)
+    guard version > current else { return }
     do {
       try await self.writeToRegistry(.raise(version, includesExisting: false), until: deadline)
     } catch {
       // The registry has a member of an older release.
       guard error.kind == .unsupported else { throw error }
     }
+  }
+
+  /// The highest version that the heartbeats of all servers show.
+  ///
+  /// The first heartbeat of a server may be on its way, so each server is awaited once, briefly.
+  private func announcedVersion(until deadline: Deadline) async throws(ClusterError) -> Int {
+    let lastLook = self.clock.deadline(
+      in: min(deadline.remaining / 2, self.options.configuration.electionTimeoutMax))
+    while true {
+      let versions = self.servers.map { ($0.id, self.heartbeat(of: $0.id)) }
+      let silent = Set(versions.filter { $0.1 == nil }.map(\.0))
+      if lastLook.isOver || self.health.state.withLock({ silent.isSubset(of: $0.silentServers) }) {
+        self.health.state.withLock { $0.silentServers = silent }
+        return versions.map { $0.1?.machineVersion ?? 1 }.min() ?? 1
+      }
+      try await self.pause(for: .milliseconds(20))
+    }
+  }
+
+  /// The highest version in force in a local group, if all servers support it; otherwise 1.
+  private var provenVersion: Int {
+    let all = self.replicas.running.map(\.server.node.metrics)
+    let version = all.map(\.machineVersion).max() ?? 1
+    // A server that is down supports the version if it is a member of a group that has it.
+    let raised = all.filter { $0.machineVersion == version }.compactMap(
+      \.committedMembership.membership)
+    let isSupported = self.servers(lacking: version).allSatisfy { id in
+      raised.contains { $0.isVoter(id) }
+    }
+    return isSupported ? version : 1
   }
 
   /// Raises the groups that this server leads to the versions that the registry requires, until the

@@ -136,7 +136,6 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       throw error
     }
     self.registry = registry
-    (Machine.self as? any CheckedMachine.Type)?.reportIneffectiveDeclarations(to: registry.logger)
     self.network = GroupNetwork(
       over: registry.transport, at: registry.shared.endpoint, as: registry.member, for: self.nodes)
     self.health = HostHealth(
@@ -253,7 +252,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     guard let record = self.replicas[name], let server = record.replica?.server else { return nil }
     let id = self.member.id
     guard server.node.hosting?.isOutsider == true,
-      let group = try? await self.registry.node.read({ try? $0.group(name) }),
+      let group = try? await self.registry.node.inspect({ try? $0.group(name) }),
       group.arriving.contains(id) || group.leaving.contains(where: { $0.server == id })
     else { return (server, record.phase) }
     throw await self.redirection(to: group, named: name)

@@ -65,7 +65,7 @@ final class ReplicaFactory<Machine: StateMachine>: Sendable {
     repair.isEnabled = self.options.server.repairsCorruption
     repair.peers = { [weak registry, id = node.id] members in
       // The group may have moved, and its only membership may be the corrupt entry.
-      let current = (try? await registry?.node.read { $0.groups[name]?.servers }) ?? []
+      let current = (try? await registry?.node.inspect { $0.groups[name]?.servers }) ?? []
       let known = members.map(\.id) + [id]
       let others = (registry?.members ?? []).filter {
         !known.contains($0.id) && (members.isEmpty || current.contains($0.id))
@@ -116,7 +116,7 @@ final class ReplicaFactory<Machine: StateMachine>: Sendable {
   func resumeBootstrap(
     of name: String, _ number: UInt64, as incarnation: Incarnation, by node: RaftNode<Machine>?
   ) async {
-    guard let group = try? await self.registry.node.read({ try? $0.group(name) }),
+    guard let group = try? await self.registry.node.inspect({ try? $0.group(name) }),
       group.number == number,
       let assignment = group.assignments.first(where: {
         $0.server == self.registry.member.id && $0.incarnation == incarnation

@@ -643,6 +643,10 @@ final class ReplicaSupervisor<Machine: StateMachine>: Sendable {
     let rest = deadline.allowing(.seconds(1))
     await ReplicaService.drain(services) { !rest.isOver && self.failure.current == nil }
     await self.factory.registry.backups?.archiver?.archiveLastEntries(before: rest)
+    let snapshots: Deadline = self.clock.deadline(in: options.server.drainTimeout)
+    for service in services where self.failure.current == nil {
+      service.node.storeSnapshotAtStop(before: snapshots)
+    }
     // A hook that ignores its cancellation must not cost the groups their handover.
     let handover = deadline.allowing(options.configuration.electionTimeoutMax)
     let leaders = services.filter { $0.node.hosting?.isLeader == true }

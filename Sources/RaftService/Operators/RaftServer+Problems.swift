@@ -80,8 +80,10 @@ extension RaftServer {
   private func replicaProblems() -> [ServerHealth.Problem] {
     let metrics = self.node.metrics
     let lead = self.node.logLeadSeconds.map { ["the log's time is \($0) s ahead of the clocks"] }
-    return self.node.problems.map { .init($0.kind, $0.description) }
-      + metrics.divergences.map { .init(.statesDiffer, "\($0)") }
+    let differences: [ServerHealth.Problem] = metrics.pastDivergences.map {
+      .init(.statesDiffer, $0)
+    }
+    return self.node.problems.map { .init($0.kind, $0.description) } + differences
       + metrics.clockSkews.map { .init(.clock, "\($0)") }
       + (lead ?? []).map { .init(.clock, $0, remedy: Remedies.logAhead) }
       + self.repairWarnings.map { .init(.repaired, $0) }

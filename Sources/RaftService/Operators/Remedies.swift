@@ -83,10 +83,8 @@ enum Remedies {
       "Make it shorter, with an index or in smaller steps; 'raftctl top' has its figures. If it may "
         + "take so long, raise ServerOptions.slowCallThreshold."
     case .statesDiffer:
-      "Make the state machine deterministic, and restart the servers. If states still differ, "
-        + "transfer the leadership to a server with the right one. Then, for one wrong server after the "
-        + "other: stop it, move its directory aside, start it, and wait until it is ready. On hosts, move "
-        + "the group away from that server and back instead."
+      "Make the operations deterministic, and change what they do only under a new version. Then restart the "
+        + "server."
     case .timersFailing: "Run 'raftctl timers', and remove the cause or cancel the timer."
     case .effectsFailing:
       "Run 'raftctl effects' for their errors, and mend their receivers. Those that were given up "
@@ -122,8 +120,8 @@ enum Remedies {
       "Choose the cluster that is to stay. Stop the servers of the other one, move their directories "
         + "aside (on a host that was left behind only the subdirectory 'directory'), and start them."
     case .diverged:
-      "Make the state machine deterministic, and restart the server. If the problem stays, stop it, "
-        + "move its directory aside, and start it; on a host, move the group away and back instead."
+      "Wait until it has fetched the state of another replica. If none has the logged state, return to the former "
+        + "build, or else accept this state with 'raftctl skip'."
     case .paused: "Deploy a build that can apply the entry, or use 'raftctl skip'."
     case .unfitMachine:
       "Give the server the same SQLite and extensions as the others, or the build that is named."

@@ -79,7 +79,7 @@ public struct ServerStatus: Hashable, Sendable, Codable {
     }
     self.warnings =
       problems + [metrics.storageTrouble].compactMap { $0.map { "\($0)" } }
-      + metrics.divergences.map { "\($0)" } + metrics.clockSkews.map { "\($0)" } + notes
+      + metrics.pastDivergences + metrics.clockSkews.map { "\($0)" } + notes
   }
 }
 

@@ -74,7 +74,7 @@ extension NodeTranscriptCluster {
     do throws(ReadError) {
       let barrier = try await leader.readBarrier()
       try await process.node.waitUntilApplied(through: barrier)
-      let (value, index) = try await process.node.read {
+      let (value, index) = try await process.node.inspect {
         ($0.registers[register], $0.lines.last?.index)
       }
       return (.read(value, at: index), CallText.value(value, of: register))

@@ -176,7 +176,7 @@ final class NodeTranscriptCluster: TranscriptCluster, @unchecked Sendable {
     guard let node = self.node(id) else { return nil }
     let found = ResultBox<UInt64>()
     self.perform {
-      Task { found.value = try? await node.read { $0.registers[register] } }
+      Task { found.value = try? await node.inspect { $0.registers[register] } }
     }
     return found.value
   }

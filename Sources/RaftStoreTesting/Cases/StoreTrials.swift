@@ -1,3 +1,5 @@
+public import RaftMemoryStore
+
 /// Stores whose power can be cut.
 ///
 /// The cases of ``PowerCutSuite`` use the stores without interruption. After each call and at each
@@ -14,6 +16,27 @@ public protocol CrashingStoreFactory: StoreFactory {
   /// their reports. Where the result is random, use the seed. If log and snapshots are on two
   /// devices, copy the log first: a snapshot is durable before the log is purged.
   func remains(of location: Place, seed: UInt64) throws -> Place
+
+  /// From now on, passes copies of what a killed process would leave of a location to the closure.
+  ///
+  /// In such a copy every write is readable, but a power cut still takes those that were not synced.
+  /// Make one before each sync, on any thread.
+  ///
+  /// If the location is a `SimulatedFileSystem`, the default makes a copy before each of its
+  /// operations. For other locations it makes none, and kills are not tested.
+  func observeKills(at location: Place, _ body: @escaping @Sendable (Place) -> Void)
+}
+
+extension CrashingStoreFactory {
+  /// Makes no copies.
+  public func observeKills(at location: Place, _ body: @escaping @Sendable (Place) -> Void) {}
+}
+
+extension CrashingStoreFactory where Place == SimulatedFileSystem {
+  /// Copies the disk before each operation that changes or syncs it.
+  public func observeKills(at location: Place, _ body: @escaping @Sendable (Place) -> Void) {
+    location.observeOperations { _, copy in body(copy) }
+  }
 }
 
 /// Stores whose device can be made to fail.
@@ -49,8 +72,12 @@ public enum StoreTrial: Hashable, Sendable {
 
 /// The parts of a factory that change a location from outside; `nil` if it does not have them.
 struct StoreDevice: Sendable {
+  typealias KillObserver = @Sendable (@escaping @Sendable (KillImage) -> Void) -> Void
+
   /// Copies what a power cut leaves; takes a seed.
   var cut: (@Sendable (UInt64) throws -> CrashImage)?
+  /// Passes what a killed process leaves to a closure, from now on.
+  var observeKills: KillObserver?
   /// Lets the device fail, or repairs it.
   var setBroken: (@Sendable (Bool) -> Void)?
   /// Changes bytes in copies of the location.
@@ -59,6 +86,7 @@ struct StoreDevice: Sendable {
   /// The device of a location.
   init<Factory: StoreFactory>(of location: Factory.Place, made by: Factory) {
     self.cut = (by as? any CrashingStoreFactory)?.cutter(of: location)
+    self.observeKills = (by as? any CrashingStoreFactory)?.killObserver(of: location)
     self.setBroken = (by as? any FailingStoreFactory)?.breaker(of: location)
     self.corruption = (by as? any DamagingStoreFactory)?.damage(of: location)
   }
@@ -70,17 +98,37 @@ struct CrashImage: Sendable {
   let remove: @Sendable () async throws -> Void
 }
 
+/// What a killed process left of a location, with the writes that are not durable yet.
+struct KillImage: Sendable {
+  let stores: CrashImage
+  /// Copies what a power cut leaves of this image; takes a seed.
+  let cut: @Sendable (UInt64) throws -> CrashImage
+}
+
 extension CrashingStoreFactory {
   fileprivate func cutter(
     of location: any Sendable
   ) -> (@Sendable (UInt64) throws -> CrashImage)? {
     guard let location = location as? Place else { return nil }
-    return { seed in
-      let left = try self.remains(of: location, seed: seed)
-      return CrashImage(
-        open: { try await self.openStores(at: left) },
-        remove: { try await self.removePlace(left) })
+    return { seed in self.image(of: try self.remains(of: location, seed: seed)) }
+  }
+
+  fileprivate func killObserver(of location: any Sendable) -> StoreDevice.KillObserver? {
+    guard let location = location as? Place else { return nil }
+    return { body in
+      self.observeKills(at: location) { left in
+        body(
+          KillImage(
+            stores: self.image(of: left),
+            cut: { seed in self.image(of: try self.remains(of: left, seed: seed)) }))
+      }
     }
+  }
+
+  private func image(of location: Place) -> CrashImage {
+    CrashImage(
+      open: { try await self.openStores(at: location) },
+      remove: { try await self.removePlace(location) })
   }
 }
 

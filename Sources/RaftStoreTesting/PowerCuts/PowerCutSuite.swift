@@ -5,10 +5,10 @@ internal import Raft
 /// For stores of a ``CrashingStoreFactory``. The stores of a case run without interruption, but
 /// after each call and at each report the case copies what a power cut would leave. Each copy must
 /// contain all writes that were reported as durable; of the others it may contain only the first
-/// ones.
+/// ones. One case also starts on what a killed process leaves, and cuts the power after that.
 public enum PowerCutSuite {
   /// The cases.
-  public static let cases: [StoreCase] = writes + removals + snapshots + histories
+  public static let cases: [StoreCase] = writes + removals + snapshots + histories + kills
 
   private static func rule(
     _ name: String, contract: String, leaving use: StoreFixture.Use = .stores,
@@ -144,6 +144,30 @@ public enum PowerCutSuite {
         if round == 2 { fixture.adopt(ClusterID(high: 7, low: 8)) }
         history.write(6, on: fixture)
         if round % 2 == 0 { try await fixture.settle() }
+      }
+    }
+  ]
+
+  private static let kills: [StoreCase] = [
+    StoreCase(
+      "What a start finds after a kill survives a power cut",
+      contract: "a durable write covers those of a killed process; the newest snapshot is durable",
+      retention: .acrossReopening, trial: .powerCut
+    ) { fixture in
+      fixture.save(Vote(leader: fixture.leader, isCommitted: true))
+      try await fixture.settle()
+      try await fixture.expectStartsAfterKills {
+        fixture.append(count: 4)
+        try await fixture.settle()
+        fixture.leader = LeaderID(term: 2, node: 2)
+        fixture.save(Vote(leader: fixture.leader, isCommitted: true))
+        try await fixture.settle()
+        fixture.truncate(after: LogIndex(2))
+        fixture.append(count: 2)
+        try await fixture.settle()
+        try await fixture.storeSnapshot(at: fixture.model.entry(LogIndex(2)).logID)
+        fixture.purge(through: LogIndex(1))
+        fixture.append(count: 1)
       }
     }
   ]

@@ -93,7 +93,7 @@ enum AppendRules {
     let request = Samples.append([Samples.entries(from: 1, [Samples.content(byteCount)])])
     try await Self.exchange(
       request, AppendResponse(outcome: .matched(through: request.entries.last?.lastLogID)),
-      over: connection, to: peer, on: fixture)
+      over: connection, to: peer, on: fixture, repeatsAfterTimeout: true)
   }
 
   private static let longest = TransportCase(
@@ -163,7 +163,7 @@ enum AppendRules {
   /// Sends an append, and compares what arrives on both sides.
   private static func exchange(
     _ request: AppendRequest, _ response: AppendResponse, over connection: any PeerConnection,
-    to peer: TestServer, on fixture: TransportFixture
+    to peer: TestServer, on fixture: TransportFixture, repeatsAfterTimeout: Bool = false
   ) async throws {
     let name = request.entries.isEmpty ? "a heartbeat" : "an append"
     let call = fixture.call(name) { () async throws(TransportError) in
@@ -173,16 +173,23 @@ enum AppendRules {
     // A node sends everything through the stream if there is one.
     guard let streaming = connection as? any AppendStreaming else { return }
     let streamed = fixture.call("\(name) in a stream") { () async throws(TransportError) in
-      let reply = Promise<Result<AppendResponse, TransportError>>()
-      streaming.stream(request, reply: AppendReply { reply.fulfill($0) })
-      return try await reply.wait().get()
+      // A stream has its own time limit, which a large append can exceed on a busy machine. A node then sends it again.
+      let end: ContinuousClock.Instant = .now + fixture.timeout
+      while true {
+        let reply = Promise<Result<AppendResponse, TransportError>>()
+        streaming.stream(request, reply: AppendReply { reply.fulfill($0) })
+        let result: Result<AppendResponse, TransportError> = await reply.wait()
+        if case .failure(.timedOut) = result, repeatsAfterTimeout, .now < end { continue }
+        return try result.get()
+      }
     }
-    try await Self.expectUnchanged(request, response, in: streamed, at: peer)
+    try await Self.expectUnchanged(
+      request, response, in: streamed, at: peer, mayBeRepeated: repeatsAfterTimeout)
   }
 
   private static func expectUnchanged(
     _ request: AppendRequest, _ response: AppendResponse, in call: Call<AppendResponse>,
-    at peer: TestServer
+    at peer: TestServer, mayBeRepeated: Bool = false
   ) async throws {
     let name: String = call.name
     let arrival = try await peer.next(of: call)
@@ -193,6 +200,10 @@ enum AppendRules {
     try expect(arrived.header, is: request.header, "header of \(name)")
     try expect(arrived.plainEntries, is: request.plainEntries, "entries of \(name)")
     reply(.success(response))
+    let responding: Task<Void, Never>? =
+      mayBeRepeated
+      ? peer.respondToAll { if case .append(_, let reply) = $0 { reply(.success(response)) } } : nil
+    defer { responding?.cancel() }
     try expect(try await call.response(), is: response, "response to \(name)")
   }
 }

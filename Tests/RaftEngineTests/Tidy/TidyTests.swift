@@ -6,7 +6,11 @@ import Testing
 @Suite("The sources are tidy", .longRun)
 struct TidyTests {
   /// What no library imports: it would draw in more than a server wants to carry.
-  private static let heavy: Set = ["Foundation", "FoundationNetworking", "Dispatch"]
+  private static let heavy: Set = [
+    "Foundation", "FoundationEssentials", "FoundationNetworking", "Dispatch",
+  ]
+  /// The one exception, which binds Foundation's types in SQL; Apple's systems have no `FoundationEssentials`.
+  private static let foundationUser: String = "Sources/RaftSQLite/SQL/FoundationValue.swift"
 
   @Test("The checks see the files that they are about")
   func filesAreSeen() throws {
@@ -92,7 +96,10 @@ struct TidyTests {
           #expect(
             targets[module] == nil || module == "RaftPlatform" || allowed.contains(module),
             "\(file) imports \(module)")
-          #expect(!Self.heavy.contains(module), "\(file) imports \(module)")
+          let isException: Bool =
+            file.path == Self.foundationUser
+            && ["Foundation", "FoundationEssentials"].contains(module)
+          #expect(!Self.heavy.contains(module) || isException, "\(file) imports \(module)")
         }
       }
     }

@@ -94,4 +94,26 @@ struct OpenLogRepairTests {
     }
     await run.close()
   }
+
+  @Test("A rewrite that fails does not report the segments that it has removed as missing")
+  func failedRewrite() async throws {
+    let (disk, model) = try await RepairRun.disk(
+      after: Self.steps.prefix(4) + [.append(term: 1, sizes: [400])], isShared: false)
+    try disk.change(0..<300, ofEntry: 2)
+    for step in 0... {
+      let copy: SimulatedFileSystem = disk.copy()
+      let run = try await RepairRun(copy, isShared: false)
+      _ = try? await run.log.entries(from: 2, through: 2, byteLimit: 0)
+      let operation: Int = copy.operationCount + step
+      copy.fail(operation: operation, with: .ioError)
+      do throws(StorageError) {
+        _ = try await run.log.repair(with: model.entries.map(\.slice))
+      } catch {
+        #expect(error.kind != .missing, "step \(step): \(error)")
+      }
+      let isReached: Bool = copy.operationCount > operation
+      await run.close()
+      guard isReached else { return #expect(step > 3) }
+    }
+  }
 }

@@ -5,7 +5,7 @@ import RaftFiles
 import RaftStoreTesting
 
 /// A group's log for the store suites; another group writes between its appends.
-final class GroupBesideAnother: ForwardingLogStore {
+final class GroupBesideAnother: ForwardingLogStore, SyncingLogStore {
   private let store: SharedStore
   let base: any LogStore
   private let other: GroupLog

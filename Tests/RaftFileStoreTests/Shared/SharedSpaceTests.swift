@@ -126,6 +126,22 @@ struct SharedSpaceTests {
     await run.store.close()
   }
 
+  @Test(
+    "A pass that meets a removed segment reports a missing file, so that its host keeps running")
+  func removedSegment() async throws {
+    let run = try await self.open()
+    func segments() throws -> [String] {
+      try self.disk.names(in: Self.logs).filter { $0.hasSuffix(".log") }.sorted()
+    }
+    for group in UInt64(1)...2 { try await run.create(group) }
+    while try segments().count < 2 { try await run.take(.append(term: 1, sizes: [400]), in: 1) }
+    try self.disk.remove("\(Self.logs)/\(segments()[0])")
+    try await run.remove(2)
+    try await #require(throws: StorageError.self) { try await self.settle(run) }
+    #expect(await run.store.failure()?.kind == .missing)
+    await run.store.close()
+  }
+
   @Test("A pass waits for space instead of failing the store")
   func fullDisk() async throws {
     let run = try await self.open()

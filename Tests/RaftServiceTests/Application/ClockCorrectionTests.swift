@@ -88,6 +88,8 @@ struct ClockCorrectionTests {
         let time = try await cluster[1].read { $0.rung[round - 1].time }
         #expect(abs((time - cluster.now) / .seconds(1) - Double(max(20 - 5 * round, 0))) < 0.5)
       }
+      // The record and the digest of the last write follow it.
+      try await cluster.advance(by: .seconds(2))
       let end = try cluster[1].node.metrics.lastLogID
       try await cluster.advance(by: .seconds(20))
       #expect(try cluster[1].node.metrics.lastLogID == end)

@@ -203,13 +203,11 @@ struct EffectOutcomeTests {
     "A timer in memory, which no writer waits for, loses no effect to a policy that is not valid")
   func invalidPolicy() async throws {
     try await Checkout.run(servers: 1) { cluster, _ in
-      cluster.allowMistakes()
       try await cluster[1].write(
         Checkout.Act.later(
           Charge(name: "a", failureCount: 1, queue: "q", concurrency: 0, attempts: -1))
       )
       #expect(try await cluster.ends(after: 50) == ["a givenUp 1"])
-      #expect(cluster.logRecords.contains { $0.message == "command is incomplete" })
     }
   }
 }

@@ -128,22 +128,25 @@ struct EffectPolicyTests {
   }
 
   @Test(
-    "A policy that is not valid is rejected with its reason",
+    "A policy that is not valid gets the nearest valid one, so its effect is performed",
     arguments: [
-      (Mailroom.Act.send(["a"], attempts: 0), "attempts must"),
-      (.send(["a"], pause: 0), "pauses last"),
-      (.send(["a"], pause: .max), "pauses last"),
-      (.send(["a"], queue: "q", concurrency: -1), "concurrency must"),
-      (.repeating(seconds: 0), "an interval"),
-      (.repeating(seconds: .min), "an interval"),
+      Mailroom.Act.send(["ok"], attempts: 0), .send(["ok"], pause: 0), .send(["ok"], pause: .max),
+      .send(["ok"], queue: "q", concurrency: -1),
     ])
-  func invalidPolicy(act: Mailroom.Act, reason: String) async throws {
+  func invalidPolicy(act: Mailroom.Act) async throws {
     try await Mailroom.run(servers: 1) { cluster, log in
-      cluster.allowMistakes()
-      let error = await #expect(throws: ClusterError.self) { try await cluster[1].write(act) }
-      #expect(error?.message.contains(reason) == true)
-      let timers = try await cluster[1].pendingTimers()
-      #expect(timers.isEmpty && log.texts.isEmpty)
+      try await cluster[1].write(act)
+      try await cluster.advance(by: .seconds(1))
+      #expect(log.texts == ["ok"])
+    }
+  }
+
+  @Test("An interval that is not valid gets the nearest valid one", arguments: [0, Int.min])
+  func invalidInterval(seconds: Int) async throws {
+    try await Mailroom.run(servers: 1) { cluster, _ in
+      try await cluster[1].write(Mailroom.Act.repeating(seconds: seconds))
+      #expect(try await cluster[1].pendingTimers().map(\.interval) == [.milliseconds(1)])
+      try await cluster.abandon()
     }
   }
 

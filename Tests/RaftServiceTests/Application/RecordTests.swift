@@ -17,7 +17,9 @@ private struct Tally: ReplicatedState {
 struct RecordTests {
   @Test("A later write takes it along, and the last one goes alone", arguments: [true, false])
   func sharing(isAtLeader: Bool) async throws {
-    try await TestCluster.run(Tally()) { cluster in
+    try await TestCluster.run(Tally()) {
+      $1.configuration.digestInterval = 0
+    } body: { cluster in
       let leader = try await cluster.leader
       let server = try await isAtLeader ? leader : cluster.follower
       let application = try #require(leader.forwarding.application)

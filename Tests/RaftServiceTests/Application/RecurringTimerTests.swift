@@ -48,7 +48,7 @@ struct RecurringTimerTests {
       var state = ApplicationState()
       state.add(.init(id: "r", command: [1], origin: 1, role: .recurring(interval: 100)), at: due)
       state.unconfirmed.append(Cause(index: 5, time: due.time, timer: nil, actions: actions))
-      return state.fire(due, after: 5, at: due.time) != nil
+      return state.fire(due, after: 5) != nil
     }
     func again(every interval: UInt64 = 100, phase: UInt64? = nil) -> Action {
       let first = Timestamp(nanoseconds: 200 + (phase ?? 0))

@@ -112,7 +112,7 @@ struct ReplayTests {
     _ = try state.apply(.first)
     state.add(.init(id: "a", command: [], origin: 9), at: due)
     state.unconfirmed.append(Cause(index: 3, time: due.time, actions: [.cancel(id: "a")]))
-    #expect(state.fire(due, after: 3, at: due.time) == nil)
+    #expect(state.fire(due, after: 3) == nil)
     let fired = Cause(
       index: 4, time: due.time, timer: Stamp(time: due.time, number: 9), actions: [])
     let difference = try state.apply(
@@ -128,7 +128,7 @@ struct ReplayTests {
     state.unconfirmed.append(Cause(index: 3, time: due.time, actions: [.cancel(id: "a")]))
     let record = try #require(state.confirmation(through: 3, bytesMax: 1)).hashed
     state.foreseen.add(.confirmation(record), after: 0)
-    #expect(state.foreseen.through == 3 && state.fire(due, after: 3, at: due.time) == nil)
+    #expect(state.foreseen.through == 3 && state.fire(due, after: 3) == nil)
   }
 
   @Test("A second after a write, a crash lets no build add effects to it")

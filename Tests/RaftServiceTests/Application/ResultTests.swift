@@ -44,15 +44,19 @@ struct ResultTests {
   func bytes() throws {
     func check<Value: Codable & Equatable & Sendable>(_ values: [Value]) throws {
       let (coder, general) = (ResultCoder(of: Echo<Value>.self), Echo<Value>.resultCoder)
+      func generalBytes(of result: Result<Value, Problem>) -> [UInt8]? {
+        var writer = PayloadWriter()
+        return general.encode(result, &writer) ? writer.bytes : nil
+      }
       for value in values {
         let result = OperationResult(response: value, coder)
-        #expect(try result.bytes() == general.bytes(of: .success(value)))
+        #expect(try result.bytes() == generalBytes(of: .success(value)))
         for form in [result, OperationResult(encoded: try result.bytes())] {
           #expect(try form.get(as: Echo<Value>.self) == value)
         }
       }
       let failure = OperationResult(failure: Problem.no, coder)
-      #expect(try failure.bytes() == general.bytes(of: .failure(.no)))
+      #expect(try failure.bytes() == generalBytes(of: .failure(.no)))
       for form in [failure, OperationResult(encoded: try failure.bytes())] {
         #expect(throws: Problem.no) { try form.get(as: Echo<Value>.self) }
       }

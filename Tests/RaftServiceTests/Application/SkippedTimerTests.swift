@@ -46,6 +46,8 @@ struct SkippedTimerTests {
     let lines = Guarded<[String]>([])
     try await TestCluster.run(Alarm()) { id, options in
       options.configuration.applyMarker = "\(root.path)/\(id)"
+      // The entry is applied before its traps are staged, and no digest may record that.
+      options.configuration.digestInterval = 0
       options.logger = NodeLogger { record in lines.withLock { $0.append("\(record)") } }
     } body: { cluster in
       try await cluster[1].write(Alarm.Wind(recurs: recurs))

@@ -15,6 +15,7 @@ struct LockGuaranteeTests {
         try await holder.runOnOneServer("job", lease: .seconds(seconds)) { _ in
           starts.withLock { $0 += 1 }
           _ = await Promise<Void>().value()
+          throw CancellationError()
         }
       }
       defer { job.cancel() }
@@ -69,6 +70,7 @@ struct LockGuaranteeTests {
           try await server.runOnOneServer("job", lease: .seconds(600)) { _ in
             starts.withLock { $0 += 1 }
             _ = await Promise<Void>().value()
+            throw CancellationError()
           }
         }
       }

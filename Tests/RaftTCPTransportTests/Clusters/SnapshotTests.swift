@@ -83,7 +83,7 @@ struct SnapshotTests {
           content: PieceReader([])),
         within: RaftServer.limit)
       #expect(response.vote == vote)
-      #expect(try await servers[0].node.read { $0.lines } == [])
+      #expect(try await servers[0].node.read(.local) { $0.lines } == [])
       connection.close()
     }
   }

@@ -152,7 +152,7 @@ final class RaftServer: Sendable {
   func lines(caughtUpWith leader: RaftNode<Journal>) async throws -> [String] {
     let last = try #require(leader.metrics.lastLogID)
     try await self.node.wait(for: .applied(atLeast: last.index), within: Self.limit)
-    return try await self.node.read { $0.lines }
+    return try await self.node.read(.local) { $0.lines }
   }
 }
 

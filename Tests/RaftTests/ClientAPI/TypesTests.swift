@@ -47,7 +47,7 @@ struct TypesTests {
       #expect(one == Counters.Total(counter: 1, before: 0, after: 5))
       let many = try await node.write(contentsOf: [.add(2, to: 1), .add(3, to: 2)])
       #expect(many.map(\.after) == [7, 3])
-      #expect(try await node.read { $0.totals } == [1: 7, 2: 3])
+      #expect(try await node.read(.local) { $0.totals } == [1: 7, 2: 3])
     }
   }
 }

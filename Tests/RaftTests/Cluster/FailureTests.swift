@@ -113,7 +113,7 @@ struct FailureTests {
         return
       }
       #expect((cluster.node(3).metrics.applied?.index ?? 0) < index)
-      await #expect(throws: ReadError.self) { try await cluster.node(3).read { $0.lines } }
+      await #expect(throws: ReadError.self) { try await cluster.node(3).read(.local) { $0.lines } }
       // With a machine that takes the command, a restart goes on.
       let again = try cluster.start(3)
       try await again.until(.applied(atLeast: index))

@@ -27,7 +27,7 @@ struct TimestampTests {
       leader.triggers.buildSnapshot()
       try await leader.until(.snapshot(atLeast: last))
       let meta = try #require(try await cluster.snapshots(of: 1).latest()).meta
-      let stamps = try await leader.read { $0.stamps }
+      let stamps = try await leader.read(.local) { $0.stamps }
       #expect(meta.timestamp == stamps.last)
       #expect(meta.timestamp > .epoch)
     }

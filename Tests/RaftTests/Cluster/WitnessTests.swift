@@ -84,7 +84,7 @@ struct WitnessTests {
       }
       let member = try #require(known.effectiveMembership.membership?.member(leader.id))
       let hint = LeaderHint(id: leader.id, member: member)
-      await #expect(throws: ReadError.witness) { try await witness.read { $0.lines } }
+      await #expect(throws: ReadError.witness) { try await witness.read(.local) { $0.lines } }
       await #expect(throws: ReadError.notLeader(hint)) {
         try await witness.linearizableRead()
       }

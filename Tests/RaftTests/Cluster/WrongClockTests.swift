@@ -15,7 +15,7 @@ struct WrongClockTests {
   {
     let before = cluster.time.nanoseconds
     _ = try await leader.write([1])
-    let times = [try await leader.read { $0.stamps.last }, leader.clusterTime]
+    let times = [try await leader.read(.local) { $0.stamps.last }, leader.clusterTime]
     let range = before - 1_000_000_000...cluster.time.nanoseconds + 1_000_000_000
     for time in times { #expect(range.contains(try #require(time).nanoseconds)) }
   }

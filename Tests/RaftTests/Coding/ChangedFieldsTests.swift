@@ -112,10 +112,10 @@ struct ChangedFieldsTests {
     #expect(try await self.restoring(First(), from: second).sold == 5)
   }
 
-  @Test("Without a higher version, a property is neither invented nor dropped")
-  func forgottenVersion() async throws {
-    let added = await self.failure { try await self.restoring(Unversioned(), from: First()) }
-    #expect(added.contains("refunds") && added.contains("raise"))
+  @Test("Without a higher version, a property is added too, but is not dropped")
+  func sameVersion() async throws {
+    let added = try await self.restoring(Unversioned(refunds: 7), from: First(sold: 5))
+    #expect([added.sold, added.refunds] == [5, 7])
     let source = Unversioned(sold: 5)
     #expect(
       await self.failure { try await self.restoring(First(), from: source) }.contains("refunds"))

@@ -82,7 +82,7 @@ struct CodableMachineTests {
     var texts: [String] = []
     try await withLoneLeader(Lenient(), log: log, snapshots: snapshots) { node in
       try await node.write(300)
-      texts = try await node.read { $0.texts }
+      texts = try await node.read(.local) { $0.texts }
       let index = try await node.writeBarrier().index
       repeat {
         try Task.checkCancellation()
@@ -91,7 +91,7 @@ struct CodableMachineTests {
         == nil
     }
     try await withLoneLeader(Lenient(), log: log, snapshots: snapshots) { node in
-      let restored = try await node.read { $0.texts }
+      let restored = try await node.read(.local) { $0.texts }
       let isEqual = restored == texts
       #expect(isEqual && texts.count == 300)
     }

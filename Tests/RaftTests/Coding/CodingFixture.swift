@@ -31,7 +31,7 @@ enum CodingFixture {
     _ value: some Encodable, released: Bool = false, canonical: Bool = false
   ) throws -> [UInt8] {
     var writer = PayloadWriter()
-    writer.writesLegacyEncoding = released
+    writer.reproducesReleasedForm = released
     writer.isCanonical = canonical
     writer.encode(value)
     return try writer.checked()
@@ -56,7 +56,7 @@ enum CodingFixture {
   }
 
   static func snapshot(
-    of machine: some StateMachine, released: Bool = false, checksFields: Bool = true
+    of machine: some StateMachine, checksFields: Bool = true
   ) async throws -> any StoredSnapshot {
     var machine = machine
     var terms = Membership.Terms()
@@ -65,9 +65,7 @@ enum CodingFixture {
     let logID = LogID(term: 1, node: 1, index: 1)
     let writer = try await MemorySnapshotStore().begin(
       SnapshotMeta(lastLogID: logID, membership: .init(logID: logID, membership: membership)))
-    var sink = SnapshotSink(writer)
-    sink.writesLegacyEncoding = released
-    try await machine.freeze().write(to: sink)
+    try await machine.freeze().write(to: SnapshotSink(writer))
     return try await writer.commit()
   }
 }

@@ -19,8 +19,9 @@ struct MachineRecordingTests {
   }
 
   /// Its builds differ in the properties that are not encoded.
-  private struct Office: StateMachine, Codable {
+  private struct Office: StateMachine, Codable, PartlyEncoded {
     enum CodingKeys: CodingKey { case revenue }
+    static let transientFields: Set<String> = ["limit", "price"]
     var revenue = 0
     var limit = 8
     var price = 1

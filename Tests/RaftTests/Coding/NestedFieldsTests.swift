@@ -100,15 +100,17 @@ struct NestedFieldsTests {
     #expect(text.contains("value.0.sold.row") && text.contains("; make the property optional"))
   }
 
-  @Test("Defaults neither reset a renamed property, nor apply without a higher version")
-  func noLoss() async {
+  @Test("Defaults need no higher version, but never reset a renamed property")
+  func noLoss() async throws {
     let renamed = await self.failure {
       try await self.restore(Later<[Renamed]>(), from: [Old(seats: 1)], checksFields: false)
     }
     #expect(renamed.contains("would lose") && renamed.contains("seats"))
-    let unversioned = await self.failure {
-      try await self.restore(CodingFixture.Register<[New]>(), from: [Old(seats: 1)])
+    let unversioned = try await self.restore(CodingFixture.Register<[New]>(), from: [Old(seats: 1)])
+    #expect(unversioned.value == [New(seats: 1)])
+    let dropped = await self.failure {
+      try await self.restore(CodingFixture.Register<[Renamed]>(), from: [Old(seats: 1)])
     }
-    #expect(unversioned.contains("raise the state machine's version"))
+    #expect(dropped.contains("would lose") && dropped.contains("seats"))
   }
 }

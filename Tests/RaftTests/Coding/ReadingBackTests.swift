@@ -58,18 +58,12 @@ struct ReadingBackTests {
     #expect(try Register<Nest>.decode(PayloadReader(bytes)) == Nest(50_000))
   }
 
-  @Test("A deep state has a snapshot, unless a release would have to read it")
+  @Test("A deep state has a snapshot")
   func deepState() async throws {
     let snapshot = try await CodingFixture.snapshot(of: Register(value: Nest(50_000)))
     var machine = Register<Nest>()
     try await machine.restore(from: snapshot.meta, reading: snapshot.read())
     #expect(machine.value == Nest(50_000))
-    _ = try await CodingFixture.snapshot(of: Register(value: Nest(255)), released: true)
-    for machine in [Register(value: Nest(256)), Shared(Nest(256))] as [any StateMachine] {
-      await #expect(throws: EncodingError.self) {
-        try await CodingFixture.snapshot(of: machine, released: true)
-      }
-    }
   }
 
   @Test("A state that cannot be read back has no snapshot, also if it is encoded by hand")
@@ -84,10 +78,6 @@ struct ReadingBackTests {
         return writer.bytes
       }
     }
-    let released = try await SnapshotEncoding.checking(writesLegacyEncoding: true) {
-      try CodingFixture.bytes(Int??.some(nil))
-    }
-    #expect(released == [1, 0xF6])
   }
 
   @Test("An object that contains itself is rejected")
@@ -164,7 +154,7 @@ struct ReadingBackTests {
     #expect(try CodingFixture.value(Patch.self, released) == Patch(name: nil))
   }
 
-  @Test("Numbers of 128 bits come back, and are not written for the releases")
+  @Test("Numbers of 128 bits come back, and have no form of the first releases")
   func wideNumbers() throws {
     let numbers: [Int128] = [.min, -1, 0, .max]
     #expect(try CodingFixture.copy(numbers) == numbers)

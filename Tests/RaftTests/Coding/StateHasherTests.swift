@@ -93,7 +93,7 @@ struct StateHasherTests {
 
   @Test("It is the same in every process and release, or else StateComparison.method changes")
   func golden() throws {
-    #expect(try Self.hash(State()) == 0x17F6_C30F_073A_6299)
+    #expect(try Self.hash(State()) == 0xD518_BC9C_3E01_9CC0)
   }
 
   @Test("Hashing ends at an object in a copy, and at its limit, even in a cycle")

@@ -29,9 +29,9 @@ struct StreamedSnapshotTests {
     func commit() throws(StorageError) -> any StoredSnapshot { throw StorageError(.io, "unused") }
     func abandon() {}
 
-    func sink(pieceBytes: Int = 100, released: Bool = false) -> SnapshotSink {
+    func sink(pieceBytes: Int = 100) -> SnapshotSink {
       var sink = SnapshotSink(self)
-      (sink.pieceBytes, sink.writesLegacyEncoding) = (pieceBytes, released)
+      sink.pieceBytes = pieceBytes
       return sink
     }
   }
@@ -205,18 +205,20 @@ struct StreamedSnapshotTests {
     return machine.value
   }
 
-  @Test("Random states have the bytes of the releases at any size of pieces, and are restored")
+  @Test("Random states have the same bytes at any size of pieces, and are restored")
   func randomStates() async throws {
     for seed in 0..<TestDepth.count(40, sample: 6) as Range<UInt64> {
       var state = seed
       let sample = Sample(&state, depth: 3)
       let whole = try CodingFixture.bytes(sample)
-      for (pieceBytes, released) in [(1, true), (Int(state >> 56) + 2, true), (500, false)] {
+      let isReleased = try CodingFixture.bytes(sample, released: true) == [1] + sample.released
+      #expect(isReleased, "seed \(seed)")
+      for pieceBytes in [1, Int(state >> 56) + 2, 500] {
         let store = Recorder()
         var stream = SnapshotStream(
-          to: store.sink(pieceBytes: pieceBytes, released: released), of: Register<Sample>.self)
+          to: store.sink(pieceBytes: pieceBytes), of: Register<Sample>.self)
         try await stream.write(sample, followedBy: [])
-        let isEqual = store.bytes == (released ? [1] + sample.released : whole)
+        let isEqual = store.bytes == whole
         #expect(isEqual, "seed \(seed), pieces of \(pieceBytes)")
       }
       let bytes = try CodingFixture.bytes(Register(value: sample))
@@ -262,16 +264,12 @@ struct StreamedSnapshotTests {
     for value in values {
       await #expect(throws: EncodingError.self) { try await self.written(value) }
     }
-    var machine = Register(value: [[Int128]](repeating: [], count: 300) + [[1]])
-    let frozen = try await machine.freeze()
-    await #expect(throws: EncodingError.self) {
-      try await frozen.write(to: Recorder().sink(released: true))
-    }
   }
 
   @Test("A state that rejects what the coding of its elements loses abandons the snapshot")
   func lossyElements() async throws {
-    struct Lossy: Codable {
+    struct Lossy: Codable, PartlyEncoded {
+      static let transientFields: Set<String> = ["hidden"]
       enum CodingKeys: CodingKey { case shown }
       var shown = 1
       var hidden = 0
@@ -296,24 +294,21 @@ struct StreamedSnapshotTests {
     #expect(try await self.written(list) == CodingFixture.bytes(Register(value: list)))
   }
 
-  @Test("The depth that the releases read counts from the state, not from a piece")
+  @Test("A deep element of a long collection is written")
   func depth() async throws {
     struct Nest: Codable {
       let depth: Int
       init(_ depth: Int) { self.depth = depth }
-      init(from decoder: any Decoder) throws { self.depth = try [Nest](from: decoder).count }
+      init(from decoder: any Decoder) throws {
+        self.depth = try [Nest](from: decoder).first.map { $0.depth + 1 } ?? 0
+      }
       func encode(to encoder: any Encoder) throws {
         try (self.depth > 0 ? [Nest(self.depth - 1)] : []).encode(to: encoder)
       }
     }
-    for (depth, released, isWritten) in [
-      (254, true, true), (255, true, false), (4000, false, true),
-    ] {
-      var machine = Register(value: [Nest](repeating: Nest(0), count: 200) + [Nest(depth)])
-      let store = Recorder()
-      let result: Void? = try? await machine.freeze().write(to: store.sink(released: released))
-      #expect((result != nil) == isWritten, "depth \(depth)")
-      if isWritten { #expect(try store.bytes == CodingFixture.bytes(machine)) }
+    for depth in [254, 255, 4000] {
+      let nests = [Nest](repeating: Nest(0), count: 200) + [Nest(depth)]
+      #expect(try await self.written(nests) == CodingFixture.bytes(Register(value: nests)))
     }
   }
 

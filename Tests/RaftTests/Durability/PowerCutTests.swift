@@ -148,7 +148,7 @@ private struct PowerCut {
     }
     for server in servers {
       try await server.node.until(.applied(atLeast: last))
-      let own = try await server.node.read { $0.lines.map(\.command) }
+      let own = try await server.node.read(.local) { $0.lines.map(\.command) }
       guard own == lines + [[255]] else {
         throw Lost(description: "seed \(self.seed): node \(server.node.id) differs")
       }
@@ -167,7 +167,7 @@ private struct PowerCut {
       let leader = try await servingLeader(among: servers.map(\.node), within: TestCluster.limit)
       do {
         try await leader.linearizableRead()
-        let lines = try await leader.read { $0.lines.map(\.command) }
+        let lines = try await leader.read(.local) { $0.lines.map(\.command) }
         return (lines, try await leader.write([255]))
       } catch ReadError.notLeader, ReadError.noQuorum, WriteError.notLeader, WriteError.noQuorum {
         continue

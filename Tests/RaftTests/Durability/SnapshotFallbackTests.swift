@@ -59,7 +59,7 @@ struct SnapshotFallbackTests {
     #expect(try Self.names(on: disk).count == 2)
     let ending = try await Self.withNode(on: disk, entriesKept: 1000) { node in
       try await node.until(.servingLeader)
-      let lines = try await node.read { $0.lines.map(\.command) }
+      let lines = try await node.read(.local) { $0.lines.map(\.command) }
       #expect(lines == [[1, 1], [2, 2], [3]])
       let index = try await node.write([4])
       #expect(try Self.names(on: disk).count == 2)

@@ -23,7 +23,7 @@ struct MemoryMachineTests {
     try await stores.live(Ledger()) { node in
       try await node.until(.servingLeader)
       #expect(try await node.lines() == Stores.lines(1...6))
-      #expect(try await node.read { $0.stamps.count } == 3)
+      #expect(try await node.read(.local) { $0.stamps.count } == 3)
     }
   }
 

@@ -39,6 +39,22 @@ struct FollowerReadTests {
     }
   }
 
+  @Test("A node that has missed a write shows its old state only to a read that asks for it")
+  func plainRead() async throws {
+    try await withLeader(of: [1, 2, 3], TestCluster.steady) { cluster, leader in
+      let follower = cluster.node(others(than: leader.id)[0])
+      _ = try await leader.write([1])
+      #expect(try await follower.read { $0.lines.count } == 1)
+      cluster.network.isolate(follower.id)
+      _ = try await leader.write([2])
+      await #expect(throws: ReadError.self) { try await follower.read { $0.lines.count } }
+      await #expect(throws: ReadError.self) {
+        try await follower.read { ledger throws in ledger.lines.count }
+      }
+      #expect(try await follower.read(.local) { $0.lines.count } == 1)
+    }
+  }
+
   @available(macOS 26, *)
   @Test("Reads that wait at one node share a request, but not one that was sent before")
   func sharing() async throws {

@@ -60,11 +60,10 @@ struct GuestTurnTests {
     }
   }
 
-  /// Runs a cluster of so many nodes in this process; the body gets its leader, all machines,
-  /// and the clock.
+  /// Runs a cluster of so many nodes in this process; the body gets its leader and all machines.
   private static func withCluster(
-    of count: UInt64, over store: (any LogStore)? = nil,
-    _ body: (RaftNode<Tracked>, [Tracked], PausableClock) async throws -> Void
+    of count: UInt64, over store: (any LogStore)? = nil, coresOn executor: OneThread? = nil,
+    _ body: (RaftNode<Tracked>, [Tracked]) async throws -> Void
   ) async throws {
     let network = InProcessNetwork()
     // Threads that have to wait, for a sanitizer say, must not cost the leadership.
@@ -72,7 +71,9 @@ struct GuestTurnTests {
     configuration.electionTimeoutMin = .seconds(30)
     configuration.electionTimeoutMax = .seconds(60)
     configuration.snapshotAfter = nil
+    // No turn is slow unless a command says so, however slow the machine is.
     let clock = PausableClock()
+    clock.hold()
     let machines = (0..<count).map { _ in Tracked(clock: clock) }
     let nodes = try machines.enumerated().map { index, machine in
       let id = NodeID(UInt64(index + 1))
@@ -84,12 +85,18 @@ struct GuestTurnTests {
     }
     let runs = nodes.map { node in
       network.attach(node)
-      return outcome { () async throws(NodeFailure) in try await node.run() }
+      return outcome { () async throws(NodeFailure) in try await node.run(on: executor) }
+    }
+    // A node rejects messages until its first turn, and with a held clock the leader never repeats them.
+    for node in nodes {
+      while node.core.mailbox.receive(.watched) == .busy, !Task.isCancelled {
+        await Task.yield()
+      }
     }
     try await nodes[0].bootstrap(with: (1...count).map { TestCluster.member(NodeID($0)) })
     try await nodes[0].until(.servingLeader)
     do {
-      try await body(nodes[0], machines, clock)
+      try await body(nodes[0], machines)
     } catch {
       for node in nodes { await node.shutdown() }
       throw error
@@ -101,15 +108,16 @@ struct GuestTurnTests {
   @Test("Commands of a lone writer are replicated and applied on its own thread, on all nodes")
   func lone() async throws {
     let writers = try await OneThread()
-    try await Self.withCluster(of: 3) { leader, machines, _ in
-      try await Task(executorPreference: writers) {
+    try await Self.withCluster(of: 3) { leader, machines in
+      try await withTaskExecutorPreference(writers) {
         var number: UInt8 = 0
-        // A node that was slow, since a thread had to wait, avoids callers' threads for a while.
+        // A node that is busy when a command arrives applies it on its own thread.
         while machines.contains(where: { $0.count(on: writers.thread) < 20 }) {
+          try Task.checkCancellation()
           _ = try await leader.write(number)
           number = (number + 1) % Tracked.slow
         }
-      }.value
+      }
       for machine in machines {
         let commands = machine.lines.withLock { $0.map(\.command) }
         #expect(commands.enumerated().allSatisfy { $1 == UInt8($0 % Int(Tracked.slow)) })
@@ -120,11 +128,15 @@ struct GuestTurnTests {
   @Test("Of two writers that share a thread, none writes on and on while the other waits")
   func shared() async throws {
     let writers = try await OneThread()
-    try await Self.withCluster(of: 1) { leader, machines, _ in
-      try await withThrowingDiscardingTaskGroup { group in
-        for writer in UInt8(1)...2 {
-          group.addTask(executorPreference: writers) {
-            for _ in 0..<400 { _ = try await leader.write(writer) }
+    // On another thread, the core could respond before a writer is suspended, which then keeps its thread.
+    try await Self.withCluster(of: 1, coresOn: writers) { leader, machines in
+      try await withTaskExecutorPreference(writers) {
+        try await withThrowingDiscardingTaskGroup { group in
+          for number in 0..<400 {
+            _ = try await leader.write(1)
+            // The second writer arrives when the first one runs the turns itself.
+            guard number == 10 else { continue }
+            group.addTask { for _ in 0..<400 { _ = try await leader.write(2) } }
           }
         }
       }
@@ -144,9 +156,7 @@ struct GuestTurnTests {
   @Test("A node whose turns take long keeps them to itself for a while")
   func slow() async throws {
     let writers = try await OneThread()
-    try await Self.withCluster(of: 1) { leader, _, clock in
-      // An hour later, whatever was slow is forgotten; from now on only some commands take time.
-      clock.hold()
+    try await Self.withCluster(of: 1) { leader, _ in
       let threads = try await Task(executorPreference: writers) {
         while try await leader.write(0) != writers.thread {}
         var threads: [UInt] = []
@@ -162,7 +172,7 @@ struct GuestTurnTests {
   func pending() async throws {
     let writers = try await OneThread()
     let store = GatedLogStore()
-    try await Self.withCluster(of: 1, over: store) { leader, _, _ in
+    try await Self.withCluster(of: 1, over: store) { leader, _ in
       let write = Task(executorPreference: writers) {
         for _ in 0..<20 { _ = try await leader.write(0) }
         store.hold()
@@ -180,7 +190,7 @@ struct GuestTurnTests {
   @Test("A node that is stopped by its lone writer's turn ends as ever")
   func stopped() async throws {
     let writers = try await OneThread()
-    try await Self.withCluster(of: 1) { leader, _, _ in
+    try await Self.withCluster(of: 1) { leader, _ in
       await Task(executorPreference: writers) {
         for _ in 0..<50 { _ = try? await leader.write(0) }
         async let stop: Void = leader.shutdown()

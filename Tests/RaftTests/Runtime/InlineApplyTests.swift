@@ -97,7 +97,7 @@ struct InlineApplyTests {
       #expect(two == [.core, .core])
       let three = try await node.write(contentsOf: [[4], [5], [6]])
       #expect(three == [.worker, .worker, .worker])
-      let count = try await node.read { $0.count }
+      let count = try await node.read(.local) { $0.count }
       #expect(count == 6)
     }
     #expect(end.failure == nil)
@@ -185,7 +185,7 @@ struct InlineApplyTests {
       #expect((1..<100).contains(first))
       #expect(locations[..<first].allSatisfy { $0 == .core })
       #expect(locations[first...].allSatisfy { $0 == .worker })
-      let count = try await node.read { $0.count }
+      let count = try await node.read(.local) { $0.count }
       #expect(count == 100)
     }
   }
@@ -226,7 +226,7 @@ struct InlineApplyTests {
       }
       try await group.waitForAll()
     }
-    let count = try await node.read { $0.count }
+    let count = try await node.read(.local) { $0.count }
     #expect(count == counts.reduce(0, +))
     await node.shutdown()
     #expect(await run.value.failure == nil)

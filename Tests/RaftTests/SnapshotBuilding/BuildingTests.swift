@@ -17,7 +17,7 @@ struct BuildingTests {
       node.triggers.buildSnapshot()
       await gate.reached()
       for number in 2..<20 { _ = try await node.write([UInt8(number)]) }
-      #expect(try await node.read { $0.ledger.lines.count } == 19)
+      #expect(try await node.read(.local) { $0.ledger.lines.count } == 19)
       #expect(node.metrics.snapshot == nil)
       gate.open()
       let metrics = try await node.until(.snapshot(atLeast: first))

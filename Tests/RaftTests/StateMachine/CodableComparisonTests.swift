@@ -7,8 +7,9 @@ import Testing
 @Suite("Replicas of a Codable machine are compared without a digest")
 struct CodableComparisonTests {
   /// Queues its workers in the order of a dictionary when it gets a negative number.
-  struct Workers: SynchronousStateMachine, Codable {
+  struct Workers: SynchronousStateMachine, Codable, PartlyEncoded {
     private enum CodingKeys: CodingKey { case load, queue }
+    static let transientFields: Set<String> = ["cache"]
 
     var load: [String: Int] = [:]
     var queue: [String] = []

@@ -124,7 +124,7 @@ struct VersionTests {
       #expect(try await nodes[0].write(.init(seats: 1, extra: 1)) == 2)
       try await nodes[0].until { $0.replication.last?.isPaused == true }
       await #expect(throws: ReadError.stopped(.stateMachine(pause.description))) {
-        try await old.read { $0.sold }
+        try await old.read(.local) { $0.sold }
       }
       await #expect(throws: ReadError.self) { try await old.read(.linearizable) { $0.sold } }
       await #expect(throws: ReadError.self) {
@@ -191,7 +191,7 @@ struct VersionTests {
       for note in [nil, "aisle"] {
         let new = try await cluster.deploy(1, New())
         try await cluster.elect(new)
-        #expect(try await new.read { [$0.offer, $0.limit] } == [nil, 4])
+        #expect(try await new.read(.local) { [$0.offer, $0.limit] } == [nil, 4])
         _ = try await new.write(.init(seats: 1, note: note))
         try await snapshot(new)
         let pause = try await cluster.deploy(1, Old()).metrics.pause

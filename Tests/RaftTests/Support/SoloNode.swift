@@ -59,7 +59,7 @@ final class SoloNode: Sendable {
   }
 
   func lines() async throws -> [Ledger.Line] {
-    try await self.node.read { $0.ledger.lines }
+    try await self.node.read(.local) { $0.ledger.lines }
   }
 
   /// Waits until the core has handled everything that came before.

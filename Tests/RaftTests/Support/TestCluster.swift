@@ -97,7 +97,7 @@ extension TestCluster {
     let node = try self.start(
       id, machine: machine, clock: ShiftedClock(base: self.clock, shift: shift),
       prepare: { $0.reportWarnings(to: logger) })
-    _ = try? await node.read { _ in }
+    _ = try? await node.read(.local) { _ in }
     return node
   }
 
@@ -162,7 +162,7 @@ extension WaitCondition {
 }
 
 extension RaftNode<Ledger> {
-  func lines() async throws -> [Ledger.Line] { try await self.read { $0.lines } }
+  func lines() async throws -> [Ledger.Line] { try await self.read(.local) { $0.lines } }
 
   /// Writes each number as a command, one after the other.
   func write(each numbers: Range<UInt8>) async throws {

@@ -4,7 +4,7 @@
 enum Round: String, Codable, Sendable, CaseIterable {
   /// These writes are in the snapshots and the backup, and are purged from the logs.
   case early
-  /// These follow the snapshots in the logs of all servers, under version 1 of the machine.
+  /// These follow the snapshots in the logs of all servers, up to 0.7.0 under version 1 of the machine.
   case middle
   /// These follow under version 2, where the release has versions. The third server has stopped before,
   /// so it must get these entries from a peer.

@@ -3,7 +3,7 @@ import RaftSessions
 
 /// Writes the note of each round through a session, and leaves three stopped directories.
 ///
-/// It writes at the leader's node, so the log has no envelopes. The machine stays at version 1.
+/// It writes at the leader's node, so the log has no envelopes. It never raises the version.
 struct SessionHistory: Sendable {
   typealias Machine = SessionMachine<CommandJournal>
 

@@ -16,8 +16,8 @@ extension Deployment {
         try await self.cancelJobs(&random)
         try await self.workOffGivenUpJobs(&random)
       case .tenant: try await self.replaceTenant(&random)
-      case .slowTimers, .blockedHandlers, .flood:
-        preconditionFailure("\(episode) needs real threads")
+      case .slowTimers, .blockedHandlers, .flood, .carelessness:
+        preconditionFailure("\(episode) needs servers of its own")
       }
     }
   }

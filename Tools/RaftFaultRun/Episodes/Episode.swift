@@ -18,16 +18,21 @@ enum Episode: CaseIterable, Sendable {
   case blockedHandlers
   /// The effects for a dead receiver outgrow the backlog.
   case flood
+  /// An application breaks the rules for a state in memory, on a ``CarelessCluster``.
+  case carelessness
 
   /// Whether it gets a ``SoloServer``.
   var isSolo: Bool { [.slowTimers, .blockedHandlers, .flood].contains(self) }
+
+  /// Whether it runs on the cluster of the run.
+  var isShared: Bool { !self.isSolo && self != .carelessness }
 
   /// What a run must have for it.
   var requiredFeature: FaultRun.Feature? {
     switch self {
     case .handover, .outcomes: .effects
     case .tenant: .hosts
-    case .slowTimers, .blockedHandlers, .flood: nil
+    case .slowTimers, .blockedHandlers, .flood, .carelessness: nil
     }
   }
 }
@@ -38,7 +43,7 @@ extension FaultRun {
   /// They come before any step whose fault outlasts the wait for health, and could end a leadership.
   func episodes(afterSteps count: Int) -> [Episode] {
     let last: Int = self.steps.prefix { !$0.leavesFault }.count
-    return count == min(Int(self.seed % 11), last) ? self.episodes.filter { !$0.isSolo } : []
+    return count == min(Int(self.seed % 11), last) ? self.episodes.filter(\.isShared) : []
   }
 
   /// The random numbers of an episode, which do not depend on the other ones.

@@ -44,7 +44,8 @@ struct SoloServer<Machine: JournalMachine>: Sendable {
       case .slowTimers: try await solo.passSlowTimers(&random)
       case .blockedHandlers: try await solo.blockHandlers(&random)
       case .flood: try await solo.floodQueue(&random)
-      case .handover, .outcomes, .tenant: preconditionFailure("\(episode) needs a cluster")
+      case .handover, .outcomes, .tenant, .carelessness:
+        preconditionFailure("\(episode) needs a cluster")
       }
     }
   }

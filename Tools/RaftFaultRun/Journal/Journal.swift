@@ -114,8 +114,10 @@ package struct Journal: ReplicatedState, JournalMachine {
     func apply(to journal: inout Journal, in step: Step<Journal>) throws(Rejection) -> Int {
       let number = journal.entries.count + 1
       let new = self.entry.applied(as: number, in: step, operation: Self.init(entry:))
-      guard self.entry.isRejected != true else { throw Rejection() }
+      // Half of the rejections come before the change, and the others must undo it.
+      if self.entry.isRejected == true, self.entry.write.isMultiple(of: 2) { throw Rejection() }
       journal.entries.append(new)
+      guard self.entry.isRejected != true else { throw Rejection() }
       return number
     }
   }

@@ -94,7 +94,10 @@ package enum SQLiteJournal: SQLiteApplication {
     func run(on database: SQLiteDatabase) throws -> [JournalEntry] {
       try SQLiteJournal.checkBuild(against: database)
       return try database.query(
-        "SELECT * FROM journal WHERE number BETWEEN \(self.first) AND \(self.last) ORDER BY number",
+        """
+        SELECT *, NULL AS isUnsteady, NULL AS due, NULL AS isRejected, NULL AS padding, NULL AS hazard, NULL AS job
+        FROM journal WHERE number BETWEEN \(self.first) AND \(self.last) ORDER BY number
+        """,
         as: JournalEntry.self)
     }
   }
@@ -111,6 +114,8 @@ package enum SQLiteJournal: SQLiteApplication {
   }
 
   package static let version = 2
+  /// ``machine(in:logger:)`` declares them instead, since they depend on the build.
+  package static let migrations: SQLiteMigrations = []
   package static let operations: Operations<Self> = [
     "append": Append.self, "read": Read.self, "ballast": Ballast.self, "obstacle": Obstacle.self,
     "note": Note.self, "records": Records.self, "risk": Risk.self, "inspect": Inspect.self,

@@ -157,7 +157,11 @@ package struct GroupServer: Sendable {
       return try await self.write(variant["Set"] ?? variant["CompareAndSet"] ?? .null, host)
     case (_, .string(let key)):
       let consistency: ReadConsistency =
-        path == "/read" ? .local : path == "/lease_read" ? .linearizable(.lease) : .linearizable
+        switch path {
+        case "/local_read": .local
+        case "/lease_read": .linearizable(.lease)
+        default: .linearizable
+        }
       let group = try await self.group(of: key, host)
       let register = try await Machine.register(key, at: group, consistency, within: Self.limit)
       return ["value": register.json]

@@ -89,6 +89,8 @@ extension Help {
         event            an operation that publishes its key
         subscriber       the same with one subscriber at the leader
         client           an operation through a RaftClient in the leader's process
+        transfer         transfers among a million accounts, of which half are rejected by a throw
+        plain-transfer   the same with an operation that cannot throw
         groups           operations on random groups of a RaftHost
         sql              a SQLiteOperation that inserts a row; it needs the trait SQLite
         sql-groups       the same on random groups

@@ -102,7 +102,8 @@ extension EmbeddedBench {
         return try await repeating { try await host.group("g").write(load.insert($0)) }
       }
     #endif
-    case .follower, .event, .subscriber, .node, .libraft, .libraftCalls, .etcdRange, .etcdMix:
+    case .follower, .event, .subscriber, .node, .libraft, .libraftCalls, .etcdRange, .etcdMix,
+      .transfer, .plainTransfer:
       throw BenchFailure("--operations does not count the row \(call.rawValue)")
     }
   }

@@ -12,6 +12,8 @@ struct EmbeddedBench: Sendable {
   enum Call: String, CaseIterable {
     case operation, key, follower, event, subscriber, client, query, mix
     case serverQuery = "server-query"
+    case transfer
+    case plainTransfer = "plain-transfer"
     case groups
     #if SQLite
     case sql

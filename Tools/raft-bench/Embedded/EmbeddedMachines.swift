@@ -104,6 +104,7 @@ enum Table: SQLiteApplication {
     }
   }
 
+  static let migrations: SQLiteMigrations = []
   static let operations: Operations<Table> = [
     "insert": Insert.self, "migrate": Migrate.self, "fill": Fill.self, "get": Get.self,
     "list": List.self,

@@ -76,6 +76,15 @@ struct EmbeddedServer: Sendable {
         )
       }
     case .client, .query, .mix, .serverQuery: try await self.serveMap(load)
+    case .transfer, .plainTransfer:
+      let server = try await RaftServer(
+        Accounts(), at: self.address, in: self.data, peers: self.peers
+      ) { $0.backups = self.backups }
+      try await self.run(server) {
+        try await Accounts.transfer($0, throwing: self.call == .transfer, at: server)
+      } after: {
+        try await server.write(Accounts.Open())
+      }
     case .groups:
       let host = try await RaftHost(at: self.address, in: self.data, peers: self.peers) { _ in
         OperatedMap()

@@ -123,7 +123,7 @@ struct BenchCluster {
     for server in self.servers {
       try await server.node.wait(
         for: .applied(atLeast: barrier.index), within: Self.timeout)
-      let state = try await server.node.read { $0.state }
+      let state = try await server.node.read(.local) { $0.state }
       states.append((server.node.id, state, try await self.tail(of: server, from: barrier.index)))
     }
     for other in states.dropFirst() {

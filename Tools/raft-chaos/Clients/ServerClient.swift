@@ -122,7 +122,7 @@ final class ServerClient: Sendable {
     /// At any server, linearizably.
     case follower = "/follower_read"
     /// At one server, as it is there.
-    case local = "/read"
+    case local = "/local_read"
   }
 
   /// What a key holds.

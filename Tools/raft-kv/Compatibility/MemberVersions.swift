@@ -60,7 +60,7 @@ struct MemberVersions: Sendable {
   private func isInUse() async throws(WriteError) -> Bool {
     do throws(ReadError) {
       try await self.node.linearizableRead()
-      return try await self.node.read { $0.isExtended }
+      return try await self.node.inspect { $0.isExtended }
     } catch {
       switch error {
       case .notLeader(let hint): throw .notLeader(hint)

@@ -66,7 +66,7 @@ extension API {
         try await self.node.linearizableRead(.readIndex)
       }
       let applied = self.appliedIndex
-      let listing = try await self.node.read { replica in
+      let listing = try await self.node.inspect { replica in
         Result {
           guard let map = replica.map else { throw Self.mapInDatabase }
           return try map.list(

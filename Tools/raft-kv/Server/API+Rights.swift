@@ -6,8 +6,8 @@ extension API {
   static func right(for request: HTTPRequest) -> Permission {
     switch String(request.path) {
     case "/write", "/write_many": .write
-    case "/read", "/linearizable_read", "/lease_read", "/follower_read", "/get_linearizer",
-      "/metrics", "/metrics/text", "/list-nodes", "/list", "/watch", "/commands":
+    case "/read", "/local_read", "/linearizable_read", "/lease_read", "/follower_read",
+      "/get_linearizer", "/metrics", "/metrics/text", "/list-nodes", "/list", "/watch", "/commands":
       .read
     default: .operate
     }

@@ -50,7 +50,7 @@ extension API {
     let applied = self.appliedIndex
     let result: Result<ChangeHistory.Page, WatchError>
     do throws(ReadError) {
-      result = try await self.node.read { replica in
+      result = try await self.node.inspect { replica in
         guard let history = replica.map?.history else {
           return .failure(.unavailable("\(Self.mapInDatabase)"))
         }

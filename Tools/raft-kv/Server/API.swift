@@ -58,6 +58,8 @@ struct API: Sendable {
         await self.respondToWrite(request)
       }
     case (.post, "/read"):
+      await Self.reply(to: request, self.currentRead)
+    case (.post, "/local_read"):
       await Self.reply(to: request, self.localRead)
     case (.post, "/linearizable_read"):
       await Self.reply(to: request, self.linearizableRead)
@@ -232,13 +234,19 @@ struct API: Sendable {
     throw .notLeader(self.node.leader.flatMap { $0.id == self.node.id ? nil : $0 })
   }
 
+  /// Reads on any replica, as soon as it has applied every write that was acknowledged before.
+  private func currentRead(_ key: String) async throws(ReadError) -> KVResponse {
+    try await self.node.reach(.linearizable)
+    return try await self.read(key)
+  }
+
   private func localRead(_ key: String) async throws(ReadError) -> KVResponse {
     try self.requireFilled()
     return try await self.read(key)
   }
 
   private func read(_ key: String) async throws(ReadError) -> KVResponse {
-    switch try await self.node.read({ $0.read(Key(key)) }) {
+    switch try await self.node.inspect({ $0.read(Key(key)) }) {
     case .success(let response): return response
     case .failure(let error): throw .stopped(.storage(error))
     }

@@ -17,7 +17,7 @@ enum KeyExpiry {
     var waitReason: String?
     while !Task.isCancelled {
       if let now = node.clusterTime,
-        let next = try? await node.read({ try? $0.map?.nextExpiry() }),
+        let next = try? await node.inspect({ try? $0.map?.nextExpiry() }),
         next <= now.nanoseconds / 1_000_000
       {
         do throws(WriteError) {

@@ -190,7 +190,7 @@ extension Help {
       it. If that text gives another schema, pass the SQL that makes up for it with --after. The SQL
       and any pending migrations run in the same transaction, and if they fail, that database stays as
       it was. Builds with the replaced text no longer serve it. The SQL runs as a migration does, so
-      foreign keys have no actions.
+      it can rebuild a table.
 
       Groups that fail are named, and the others are done; the exit status is then 1, or 4 if an
       outcome is unknown. JSON has "confirm", and "databases", each with "group", "address",

@@ -160,6 +160,9 @@ extension Help {
 
       If the entry fires a timer, that is removed, also if it recurs. So is the completion of an effect.
 
+      If the replica at ADDR has diverged, and ITEM is the entry that its status names, its state is
+      accepted instead. Other replicas that have diverged then take that state.
+
       \(access)
       """,
     examples: ["raftctl skip 4711 10.0.0.1:7000"])

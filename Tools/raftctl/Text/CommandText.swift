@@ -16,13 +16,20 @@ enum CommandText {
       return Self.change(&wrapper, other)
     }
     if wrapper.isEnvelope, let envelope = try? WriteEnvelope(from: &wrapper) {
+      switch envelope.body {
+      case .comparison(.request): return "request for a digest"
+      case .comparison(.digest(let digest)):
+        return "digest \(String(digest.value, radix: 16)) of the state at entry \(digest.index)"
+      case .undoNotice: return "notice of an undo"
+      default: break
+      }
       // Envelopes are not nested, however the command begins.
       let command = payload.suffix(wrapper.count)
       let text = Self.unwrapped(command, byteLimit, other) ?? other(command)
       let kind =
         switch envelope.body {
         case .coordination, .leaseExtension: "coordination"
-        case .command, .timer, .report, .application: "forwarded"
+        case .command, .timer, .report, .application, .comparison, .undoNotice: "forwarded"
         }
       let parts = [
         kind,

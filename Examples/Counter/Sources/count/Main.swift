@@ -47,7 +47,7 @@ struct Server {
       let barrier = try await Self.leader(of: rest).readBarrier()
       for node in rest + [again] {
         try await node.waitUntilApplied(through: barrier)
-        print("server \(node.id) reads \(try await node.read { $0.value })")
+        print("server \(node.id) reads \(try await node.read(.local) { $0.value })")
       }
       group.cancelAll()
     }

@@ -4,8 +4,13 @@ extension AppendRequest: Codable {
   /// Decodes an append, and checks that its entries follow its header without a gap.
   public init(from decoder: any Decoder) throws {
     let fields = try FieldReader(decoder)
+    try self.init(contact: fields.required("contact"), fields, of: decoder)
+  }
+
+  /// Reads the fields that follow the contact.
+  init(contact: Contact, _ fields: FieldReader, of decoder: any Decoder) throws {
     self.init(
-      contact: try fields.required("contact"),
+      contact: contact,
       header: try fields.required("header"),
       entries: try fields.required("entries"))
     var next: LogIndex = self.header.previous.nextIndex

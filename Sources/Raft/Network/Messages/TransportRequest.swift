@@ -33,17 +33,18 @@ extension TransportRequest: Codable {
   /// An unknown kind of request is not an error, so that the receiver can report it as unsupported.
   public init(from decoder: any Decoder) throws {
     let fields = try FieldReader(decoder)
+    let kind: String = try fields.kind()
     self.contact = try fields.required("contact")
-    switch try fields.kind() {
+    switch kind {
     case "append":
-      let append = try AppendRequest(from: decoder)
+      let append = try AppendRequest(contact: self.contact, fields, of: decoder)
       self.content = .append(append.header, append.entries)
     case "vote": self.content = .vote(try fields.required("request"))
     case "preVote": self.content = .preVote(try fields.required("request"))
     case "transfer": self.content = .transfer(try fields.required("request"))
     case "readBarrier": self.content = .readBarrier(try fields.required("request"))
     case "snapshotPiece": self.content = .snapshotPiece(try fields.required("request"))
-    case let kind: self.content = .unknown(kind: kind)
+    default: self.content = .unknown(kind: kind)
     }
   }
 

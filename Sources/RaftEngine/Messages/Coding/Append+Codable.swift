@@ -39,7 +39,7 @@ extension AppendResponse: Codable, CodableMessagePart {
     try fields.write("outcome", self.outcome)
     try fields.write("incarnation", self.incarnation)
     try fields.write("digest", self.digest)
-    try fields.write("flushAge", self.flushAge)
+    try fields.write("flushAge", Optional(self.flushAge))
     try fields.write("status", self.status)
   }
 }

@@ -7,9 +7,20 @@ private struct FieldName: CodingKey {
   var intValue: Int? { nil }
 
   init?(intValue: Int) { nil }
+
+  /// What every spelling of the name has in common: its bytes in lower case, without separators.
+  var essence: some Sequence<UInt8> {
+    let capitals: ClosedRange<UInt8> = UInt8(ascii: "A")...UInt8(ascii: "Z")
+    return self.stringValue.utf8.lazy
+      .filter { !"_-. ".utf8.contains($0) }
+      .map { capitals.contains($0) ? $0 + (UInt8(ascii: "a") - UInt8(ascii: "A")) : $0 }
+  }
 }
 
 /// Reads the fields of a `Codable` message, and ignores those that later releases have added.
+///
+/// Some coders store no names, but only the values in their order. So a message reads its fields in the order
+/// in which it writes them, and reads as optional exactly those that it writes as optional.
 package struct FieldReader {
   private let container: KeyedDecodingContainer<FieldName>
 
@@ -18,12 +29,21 @@ package struct FieldReader {
   }
 
   package func required<Part: MessagePart>(_ name: String) throws -> Part {
-    try self.container.decode(CodedPart<Part>.self, forKey: FieldName(stringValue: name)).part
+    try self.container.decode(CodedPart<Part>.self, forKey: self.key(of: name)).part
   }
 
   package func optional<Part: MessagePart>(_ name: String) throws -> Part? {
+    try self.container.decodeIfPresent(CodedPart<Part>.self, forKey: self.key(of: name))?.part
+  }
+
+  /// The key of a field, as the decoder spells it.
+  ///
+  /// A coder that converts keys may not restore them: through snake case, `lastLogID` returns as `lastLogId`.
+  /// An optional field would then be taken for absent.
+  private func key(of name: String) -> FieldName {
     let key = FieldName(stringValue: name)
-    return try self.container.decodeIfPresent(CodedPart<Part>.self, forKey: key)?.part
+    guard !self.container.contains(key) else { return key }
+    return self.container.allKeys.first { $0.essence.elementsEqual(key.essence) } ?? key
   }
 
   /// The field `kind`, which names the case of an enumeration.
@@ -45,10 +65,15 @@ package struct FieldWriter {
     self.container = encoder.container(keyedBy: FieldName.self)
   }
 
-  /// Writes a field; `nil` leaves it out.
-  package mutating func write<Part: MessagePart>(_ name: String, _ part: Part?) throws {
-    guard let part else { return }
+  /// Writes a required field.
+  package mutating func write<Part: MessagePart>(_ name: String, _ part: Part) throws {
     try self.container.encode(CodedPart(part), forKey: FieldName(stringValue: name))
+  }
+
+  /// Writes an optional field; a coder that stores names leaves it out if it is `nil`.
+  package mutating func write<Part: MessagePart>(_ name: String, _ part: Part?) throws {
+    let key = FieldName(stringValue: name)
+    try self.container.encodeIfPresent(part.map { CodedPart($0) }, forKey: key)
   }
 
   /// Writes the field `kind`, which names the case of an enumeration.

@@ -2,14 +2,18 @@ extension SnapshotMeta: Codable, CodableMessagePart {
   /// Decodes the description of a snapshot.
   public init(from decoder: any Decoder) throws {
     let fields = try FieldReader(decoder)
-    var membership = LoggedMembership.none
-    if let logID: LogID = try fields.optional("membershipLogID") {
-      membership = LoggedMembership(logID: logID, membership: try fields.required("membership"))
-    } else if try fields.optional("membership") as Membership? != nil {
-      throw decoder.invalid("the membership lacks the position of its entry")
-    }
+    let lastLogID: LogID = try fields.required("lastLogID")
+    let position: LogID? = try fields.optional("membershipLogID")
+    let content: Membership? = try fields.optional("membership")
+    let membership: LoggedMembership =
+      switch (position, content) {
+      case (let position?, let content?): LoggedMembership(logID: position, membership: content)
+      case (nil, nil): .none
+      case (nil, _?): throw decoder.invalid("the membership lacks the position of its entry")
+      case (_?, nil): throw decoder.invalid("the position of a membership lacks the membership")
+      }
     self.init(
-      lastLogID: try fields.required("lastLogID"),
+      lastLogID: lastLogID,
       membership: membership,
       timestamp: try fields.required("timestamp"),
       form: try fields.required("form"),

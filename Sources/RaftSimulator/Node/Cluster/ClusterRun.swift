@@ -392,7 +392,7 @@ final class ClusterRun: @unchecked Sendable {
     }
     self.world.fail(self.clients.violation(in: lines))
     for server in self.cluster.servers {
-      guard let own = try? await server.process?.node.read({ $0.lines }) else { continue }
+      guard let own = try? await server.process?.node.inspect({ $0.lines }) else { continue }
       let isCurrent = self.simulation.isConverged && !self.record.isRemoved(server)
       if isCurrent ? own != lines : !lines.starts(with: own) {
         self.world.fail(.stateMachineSafety, "node \(server.id) skipped a command")

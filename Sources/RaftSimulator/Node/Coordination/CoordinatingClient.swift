@@ -160,7 +160,7 @@ final class CoordinatingClient: UserMachineClient, @unchecked Sendable {
     let seed = random.next()
     let client = self.client
     let leading = Task {
-      try await client.lead("lock/a", by: "client \(self.number)", lease: lease) { token in
+      try await client.takeTurns(at: "lock/a", by: "client \(self.number)", lease: lease) { token in
         self.world.coverage.permitsHeld += 1
         await self.work(with: token, of: "lock/a", Random(seed: seed))
       }

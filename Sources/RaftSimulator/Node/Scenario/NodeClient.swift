@@ -83,7 +83,7 @@ struct NodeClient {
   private func compareAndSet(at process: NodeProcess, _ random: inout Random) async {
     let key = self.key(&random)
     // What the node shows without asking a quorum is often right, and sometimes not.
-    guard let expected = try? await process.node.read({ $0.registers[key] }) else { return }
+    guard let expected = try? await process.node.inspect({ $0.registers[key] }) else { return }
     await self.write([self.command(expected: expected, key: key, &random)], at: process)
   }
 
@@ -216,6 +216,6 @@ struct NodeClient {
   private static func look(
     at key: Int, in process: NodeProcess
   ) async throws(ReadError) -> CallHistory.Outcome {
-    try await process.node.read { .read($0.registers[key], at: $0.lines.last?.index) }
+    try await process.node.inspect { .read($0.registers[key], at: $0.lines.last?.index) }
   }
 }

@@ -145,12 +145,12 @@ final class NodeRun: @unchecked Sendable {
     else { return false }
     do throws(ReadError) {
       try await leader.linearizableRead()
-      let end = try await leader.read { ($0.lines, $0.guest?.state) }
+      let end = try await leader.inspect { ($0.lines, $0.guest?.state) }
       for server in self.cluster.servers {
         guard let node = server.process?.node,
           self.world.profile.role(of: server.id) == .replica
         else { continue }
-        let own = try await node.read { ($0.lines, $0.guest?.state) }
+        let own = try await node.inspect { ($0.lines, $0.guest?.state) }
         let isMember = membership.member(server.id) != nil
         guard isMember ? own == end : end.0.starts(with: own.0) else {
           self.world.fail(
@@ -175,7 +175,7 @@ final class NodeRun: @unchecked Sendable {
     case .undecided: self.world.coverage.undecidedHistories += 1
     case .linearizable: break
     }
-    let action = try await leader.read { $0.guest?.judgement(of: lines.map(\.command)) }
+    let action = try await leader.inspect { $0.guest?.judgement(of: lines.map(\.command)) }
     self.world.fail(action ?? nil)
   }
 

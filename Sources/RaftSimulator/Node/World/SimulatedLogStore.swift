@@ -6,7 +6,7 @@ import RaftMemoryStore
 /// What is written can be read at once, and becomes durable in flushes that take their time and
 /// cover everything written before they began. A crash loses what no flush covered, or keeps some
 /// of the first of it.
-final class SimulatedLogStore: LogStore, @unchecked Sendable {
+final class SimulatedLogStore: SyncingLogStore, @unchecked Sendable {
   private struct Write {
     let operation: NodeDisk.Operation
     let completion: IOCompletion?
