@@ -75,7 +75,7 @@ struct DescriptorTests {
   }
 
   @Test(
-    "A process without descriptors waits with accepting, and serves when it has some again",
+    "A process short of descriptors waits with accepting, and serves when it has some again",
     .exitsProcess)
   func outOfDescriptors() async {
     await #expect(processExitsWith: .success) {
@@ -84,11 +84,10 @@ struct DescriptorTests {
       let first = try await connect(to: listener.address, on: serving)
       try await first.write([1])
       _ = try await first.read()
-      // One descriptor is kept for the connecting side, none is left for the accepting side.
+      // Too few are left for accepting. Some must stay free, since Swift's global pool can trap without any.
       var spare: [Int32] = []
-      ProcessLimit.descriptors.set(to: openDescriptors() + 20)
-      while case let descriptor = dup(0), descriptor >= 0 { spare.append(descriptor) }
-      close(spare.removeLast())
+      ProcessLimit.descriptors.set(to: 128)
+      while spare.last ?? 0 < 120 { spare.append(dup(0)) }
       // It tries again every 100 ms, however long this task waits for its turn.
       let start = ContinuousClock.now
       let second = try await connect(to: listener.address, on: serving)
