@@ -157,9 +157,10 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
       else { continue }
       open.withLock { $0 += 1 }
       Task(executorPreference: replica.node.clock.taskExecutor) {
+        defer { open.withLock { $0 -= 1 } }
+        guard await replica.forwarding.waitForCheckedHistory(as: leadership) else { return }
         await replica.application.confirmActions(as: leadership)
         await replica.forwarding.logDigest()
-        open.withLock { $0 -= 1 }
       }
     }
     await wait { replica in

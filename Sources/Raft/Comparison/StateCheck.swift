@@ -37,7 +37,7 @@ package final class StateCheck: Sendable {
     var waiting: Job?
     /// Fulfilled when no job runs or waits any more; `nil` if none does.
     var settled: Promise<Void>?
-    /// Whether a snapshot waits for that.
+    /// Whether a snapshot or a raise of the version waits for that.
     var isAwaited: Bool = false
     /// Whether commands were applied since the last request.
     var hasCommands: Bool = false
@@ -84,7 +84,10 @@ package final class StateCheck: Sendable {
     self.clock = core.clock
     self.isHosted = core.hosting != nil
     self.onCommands = onCommands
-    self.onSettled = { [weak core] in core?.worker.wake() }
+    self.onSettled = { [weak core] in
+      core?.worker.wake()
+      core?.post(.input(.elapsed))
+    }
     self.onDivergence = { [weak core] divergence in
       core?.send(DriverRequest { $0.beginHealing(divergence) })
     }
@@ -112,11 +115,14 @@ package final class StateCheck: Sendable {
   /// The difference that this process has found; call it after ``settle()``.
   var divergence: StateDivergence? { self.state.withLock { $0.divergence } }
 
-  /// Returns whether the state is being hashed, and so may yet turn out to differ; the worker is then woken afterwards.
-  func defersSnapshot() -> Bool {
+  /// Returns whether the state is being hashed, and so may yet turn out to differ.
+  ///
+  /// If so, the worker and the core are woken afterwards.
+  func wakesAfterHashing() -> Bool {
     self.state.withLock { state in
-      state.isAwaited = state.settled != nil
-      return state.isAwaited
+      guard state.settled != nil else { return false }
+      state.isAwaited = true
+      return true
     }
   }
 
@@ -126,7 +132,7 @@ package final class StateCheck: Sendable {
   /// Waits until the applied digests are checked, and returns whether the state has matched them all.
   package func matchesAppliedDigests() async -> Bool {
     await self.settle()
-    return !self.isDiverged
+    return !Task.isCancelled && !self.isDiverged
   }
 
   // MARK: Applying

@@ -6,6 +6,8 @@ extension EngineDriver {
   mutating func raiseVersion(to version: Int) throws(WriteError) -> Bool {
     switch self.engine.availability(ofVersion: version) {
     case .available:
+      guard self.engine.effective?.terms.machineVersion ?? 1 < version else { return true }
+      guard self.hasCheckedHistory() else { return false }
       self.step(.versionWanted(version))
       self.execute()
       return self.engine.effective?.terms.machineVersion ?? 1 >= version
@@ -15,6 +17,16 @@ extension EngineDriver {
       guard !isCertain, self.expectsFirstResponses() else { throw .unsupportedVersion(shortfall) }
       return false
     }
+  }
+
+  /// Whether this leader has applied the entries of its predecessors, and its state has matched their digests.
+  ///
+  /// Until then it may turn out to be a changed build, and the former build must be able to take over. A turn follows
+  /// whenever the result may have changed.
+  private mutating func hasCheckedHistory() -> Bool {
+    guard self.engine.applied?.leader == self.engine.leadership else { return false }
+    guard let check = self.core.worker.stateCheck else { return true }
+    return !check.wakesAfterHashing() && !check.isDiverged
   }
 
   /// Notes what a peer's response says about its software, its disk and its clock.

@@ -12,8 +12,8 @@ extension EngineDriver {
   /// Proposes or rejects the writes that were taken from the mailbox.
   ///
   /// They are kept for a later turn while a new leader does not know the cluster's time, or while
-  /// the version that they need cannot be raised yet. The wait ends when a quorum responds, or when
-  /// quorum contact is lost.
+  /// the version that they need cannot be raised yet. The wait ends when a quorum has responded and
+  /// the history is checked, or when quorum contact is lost.
   mutating func proposeWrites(of core: RaftCore) {
     if !self.batch.writes.bounds.isEmpty {
       let misplaced = self.batch.writes.takeWriters(boundToOtherThan: self.engine.leadershipNow())

@@ -63,7 +63,7 @@ extension MachineWorker {
   ) async throws(NodeFailure) {
     self.workerState.isSnapshotDeferred =
       (self.durability?.store as? any SleepingStore)?.hasStagedChange == true
-      || self.stateCheck?.defersSnapshot() == true
+      || self.stateCheck?.wakesAfterHashing() == true
     guard !self.workerState.isSnapshotDeferred else { return }
     // A snapshot of a state that contradicts the log would replace the entries that lead to the right one.
     guard let meta = position.snapshotMeta, self.stateCheck?.isDiverged != true else {

@@ -9,8 +9,6 @@ extension RaftNode {
   /// - Throws: ``WriteError``; ``WriteError/unsupportedVersion(_:)`` names the members that lack
   ///   the version.
   public func raiseMachineVersion(to version: Int = Machine.version) async throws(WriteError) {
-    // The replay may yet contradict a digest, and the former build must then be able to take over.
-    if !self.metrics.hasCaughtUp { _ = try await self.writeBarrier() }
     while true {
       let leadership = try await withUnsafeContinuation {
         self.core.send(VersionRequest(version: max(version, 1), reply: $0))
@@ -37,6 +35,9 @@ private struct VersionRequest: Request {
   let reply: Reply<LeaderID?, WriteError>
 
   func begin(in driver: inout EngineDriver) {
+    guard !driver.problems.withheld.contains(.requests) else {
+      return self.reply.resume(returning: .failure(.notLeader(driver.leaderHint)))
+    }
     guard driver.acceptsWrites() else { return self.reply.resume(returning: .success(nil)) }
     do {
       let isRaised = try driver.raiseVersion(to: self.version)

@@ -83,12 +83,13 @@ package struct ApplicationRunner<Machine: StateMachine>: Sendable {
 
   /// Logs a ``Confirmation`` of the applied commands' actions, and waits until it is applied.
   ///
+  /// Call it only after ``Forwarding/waitForCheckedHistory(as:)``.
+  ///
   /// - Parameter isBarrier: Whether to append an entry even if there is nothing to confirm. Once
   ///   that entry is applied, so are all writes before it.
   /// - Returns: Whether a confirmation was logged and applied.
   @discardableResult
   func confirmActions(as leadership: LeaderID, isBarrier: Bool = false) async -> Bool {
-    guard await self.forwarding.waitForCheckedHistory(as: leadership) else { return false }
     // Read the last command's index before the state, so that the state includes its actions.
     guard let application = self.forwarding.application,
       case let last = application.beginRecord(at: self.node.clock.now()),
