@@ -10,8 +10,20 @@ import Testing
 private protocol Build: Sendable {
   static var version: Int { get }
   static var increment: Int { get }
-  /// Until this is true, encoding a counter that is not zero blocks, and so does its digest.
+  /// While this is false, encoding a counter that is not zero blocks, and so does its digest.
   static var isOpen: Monitor<Bool> { get }
+}
+
+extension Build {
+  /// Blocks this build's digests until the body has ended.
+  static func blockingDigests(during body: () async throws -> Void) async rethrows {
+    Self.isOpen.withLock { $0 = false }
+    defer {
+      Self.isOpen.withLock { $0 = true }
+      Self.isOpen.wake()
+    }
+    try await body()
+  }
 }
 
 private enum First: Build {
@@ -29,13 +41,13 @@ private enum Quick: Build {
 private enum SameRule: Build {
   static let version: Int = 2
   static let increment: Int = 1
-  static let isOpen = Monitor(false)
+  static let isOpen = Monitor(true)
 }
 
 private enum OtherRule: Build {
   static let version: Int = 2
   static let increment: Int = 10
-  static let isOpen = Monitor(false)
+  static let isOpen = Monitor(true)
 }
 
 private struct SlowCounter<Rule: Build>: ReplicatedState {
@@ -59,7 +71,7 @@ private struct SlowCounter<Rule: Build>: ReplicatedState {
   var count: Int = 0
 
   func encode(to encoder: any Encoder) throws {
-    if self.count != 0 { _ = Rule.isOpen.wait(atMost: 120_000_000_000) { $0 ? true : nil } }
+    if self.count != 0 { _ = Rule.isOpen.wait { $0 ? true : nil } }
     var container = encoder.container(keyedBy: CodingKeys.self)
     try container.encode(self.count, forKey: .count)
   }
@@ -69,21 +81,24 @@ private struct SlowCounter<Rule: Build>: ReplicatedState {
   "A write raises the version only after the history is checked", .realTime,
   .timeLimit(.minutes(30)))
 struct SlowHistoryCheckTests {
-  /// Submits a write that needs version 2 while the leader hashes its state, and then lets the hashing end.
-  private static func raiseWhileHashing<Rule: Build>(on node: RaftNode<SlowCounter<Rule>>)
-    async throws
-  {
-    defer {
-      Rule.isOpen.withLock { $0 = true }
-      Rule.isOpen.wake()
-    }
+  private typealias Server<Rule: Build> = RaftServer<SlowCounter<Rule>>
+
+  /// Adds to the counter on the leader, and waits until the log has a digest of the result.
+  private static func add<Rule: Build>(on leader: Server<Rule>) async throws {
+    try await leader.write(SlowCounter<Rule>.Add(), within: LoopbackSite.limit)
+    try await LoopbackSite.until { leader.node.stateCheck?.isDue == false }
+  }
+
+  /// Submits a write that needs version 2 once nothing but the history's check can hold it, and expects that it waits.
+  private static func expectRaiseToWait<Rule: Build>(on server: Server<Rule>) async throws {
+    let core: RaftCore = server.node.core
     try await LoopbackSite.until {
-      await node.core.withDriver { $0.engine.availability(ofVersion: 2) == .available } == true
+      await core.withDriver { $0.engine.availability(ofVersion: 2) == .available } == true
     }
-    try node.submit(AnyOperation(SlowCounter<Rule>.UseVersion2()))
+    try server.node.submit(AnyOperation(SlowCounter<Rule>.UseVersion2()))
     // The turn that runs this has also seen the write.
-    await node.core.withDriver { _ in }
-    #expect(await node.core.withDriver { $0.engine.effective?.terms.machineVersion ?? 0 } == 1)
+    await core.withDriver { _ in }
+    #expect(await core.withDriver { $0.engine.effective?.terms.machineVersion ?? 0 } == 1)
   }
 
   @Test("A new leader that still checks the digest of its predecessor raises it afterwards")
@@ -91,15 +106,26 @@ struct SlowHistoryCheckTests {
     try await LoopbackSite.with { site in
       _ = try await site.cluster(SlowCounter<First>(), in: "counter", of: 2)
       await site.stopAll()
-      let quick = try await site.start(SlowCounter<Quick>(), in: "counter", at: 0, of: 2).server
-      let slow = try await site.start(SlowCounter<SameRule>(), in: "counter", at: 1, of: 2).server
+      let quick: Server<Quick> = try await site.start(SlowCounter(), in: "counter", of: 2) {
+        $0.configuration.diskStallLimit = nil
+      }.server
+      let slow: Server<SameRule> = try await site.start(SlowCounter(), in: "counter", at: 1, of: 2)
+        .server
       try await site.waitUntilReady()
+      slow.node.switches.isElectionEnabled = false
       try await quick.transferLeadership(to: 1, within: LoopbackSite.limit)
-      try await quick.write(SlowCounter<Quick>.Add(), within: LoopbackSite.limit)
-      try await quick.transferLeadership(to: 2, within: LoopbackSite.limit)
-      try await slow.node.writeBarrier()
 
-      try await Self.raiseWhileHashing(on: slow.node)
+      try await SameRule.blockingDigests {
+        try await Self.add(on: quick)
+        // As the only voter, the new leader keeps its leadership however slow the machine is.
+        slow.node.switches.isElectionEnabled = true
+        try await quick.demoteMember(1, within: LoopbackSite.limit)
+        try await LoopbackSite.until {
+          let metrics: Metrics = slow.node.metrics
+          return metrics.leadership != nil && metrics.applied?.leader == metrics.leadership
+        }
+        try await Self.expectRaiseToWait(on: slow)
+      }
       try await LoopbackSite.until { slow.node.metrics.machineVersion == 2 }
     }
   }
@@ -108,12 +134,15 @@ struct SlowHistoryCheckTests {
   func replay() async throws {
     try await LoopbackSite.with { site in
       let first = try await site.cluster(SlowCounter<First>(), in: "counter", of: 1)[0]
-      try await first.write(SlowCounter<First>.Add(), within: LoopbackSite.limit)
+      try await Self.add(on: first)
       first.node.omitSnapshotAtStop()
       try await site.stop(0)
 
-      let changed = try await site.start(SlowCounter<OtherRule>(), in: "counter").server
-      try await Self.raiseWhileHashing(on: changed.node)
+      try await OtherRule.blockingDigests {
+        let changed = try await site.start(SlowCounter<OtherRule>(), in: "counter").server
+        try await Self.expectRaiseToWait(on: changed)
+      }
+      let changed = try #require(try site[0] as? Server<OtherRule>)
       try await LoopbackSite.until { changed.node.problems[.diverged] != nil }
       try await site.stop(0)
 

@@ -7,7 +7,7 @@ extension RaftNode {
   /// retried after any error. See `docs/guide/upgrading.md`.
   ///
   /// - Throws: ``WriteError``; ``WriteError/unsupportedVersion(_:)`` names the members that lack
-  ///   the version.
+  ///   the version. A replica that is out of service throws ``WriteError/notLeader(_:)``.
   public func raiseMachineVersion(to version: Int = Machine.version) async throws(WriteError) {
     while true {
       let leadership = try await withUnsafeContinuation {
