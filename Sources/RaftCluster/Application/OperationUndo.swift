@@ -27,6 +27,13 @@ struct OperationTraits {
 /// need not agree on one. An operation that is not deterministic breaks this. That is why the twin goes first where it
 /// can: a later throw then leaves the state with the result that the caller of that operation was given.
 final class OperationUndo<State: ReplicatedState>: CommandUndo {
+  /// The second state; it is an object, since each use of an optional `State` would look up that type's metadata.
+  private final class Twin {
+    @exclusivity(unchecked) var state: State
+
+    init(_ state: consuming State) { self.state = state }
+  }
+
   /// A state with more values gets a twin.
   private static var smallValueCountMax: Int { 256 }
   /// The size of the state is examined whenever operations have run beside a copy for this long.
@@ -37,14 +44,19 @@ final class OperationUndo<State: ReplicatedState>: CommandUndo {
   private let hasObjects: Bool
   /// Whether further operations follow; otherwise no twin would be used.
   private let isLasting: Bool
-  @exclusivity(unchecked) private var twin: State?
+  @exclusivity(unchecked) private var twin: Twin?
   /// The time of the operations beside a copy since the state was last examined, and that of the last one.
   private var copyTimes: (total: Duration, last: Duration) = (.zero, .zero)
+  /// The bytes of a state before the operation that is being watched.
+  private let formerBytes = UnsafeMutableRawBufferPointer.allocate(
+    byteCount: MemoryLayout<State>.size, alignment: 1)
 
   init(hasObjects: Bool, isLasting: Bool) {
     self.hasObjects = hasObjects
     self.isLasting = isLasting
   }
+
+  deinit { self.formerBytes.deallocate() }
 
   func rest() {
     if !self.hasObjects, self.copyTimes.last < Self.cheapCopyTimeMax { self.twin = nil }
@@ -52,10 +64,10 @@ final class OperationUndo<State: ReplicatedState>: CommandUndo {
 
   func refresh(from machine: Any) {
     guard self.twin != nil, let state = machine as? State else { return }
-    if let digest = state.digest, digest == self.twin?.digest { return }
+    if let digest = state.digest, digest == self.twin?.state.digest { return }
     self.twin = nil
     // Decoding takes long, and the next operation might run in the core's turn.
-    if self.hasObjects { self.twin = Self.decodedCopy(of: state) }
+    if self.hasObjects { self.decodeTwin(from: state) }
   }
 
   /// Why an operation that has returned is undone: one of its actions was dropped.
@@ -70,54 +82,56 @@ final class OperationUndo<State: ReplicatedState>: CommandUndo {
     _ operation: Operation, with traits: OperationTraits, to state: inout State,
     in step: Step<State>
   ) throws(Operation.Failure) -> Operation.Response {
-    if self.hasObjects, traits.canFail, self.twin == nil { self.twin = Self.decodedCopy(of: state) }
-    guard self.twin != nil else {
+    if self.hasObjects, traits.canFail, self.twin == nil { self.decodeTwin(from: state) }
+    guard let twin = self.twin else {
       guard traits.canFail else { return try operation.apply(to: &state, in: step) }
       return try self.applyBesideCopy(operation, to: &state, in: step)
     }
-    guard traits.canFail, !self.hasObjects, let twin = self.twin.take() else {
+    guard traits.canFail, !self.hasObjects else {
       return try self.applyBeforeTwin(operation, with: traits, to: &state, in: step)
     }
-    return try self.apply(operation, to: &state, afterTrialOn: consume twin, in: step)
+    return try self.apply(operation, to: &state, afterTrialOn: twin, in: step)
   }
 
   /// Tries an operation on the twin, and applies it to the state if it succeeds there.
   private func apply<Operation: ReplicatedOperation<State>>(
-    _ operation: Operation, to state: inout State, afterTrialOn twin: consuming State,
-    in step: Step<State>
+    _ operation: Operation, to state: inout State, afterTrialOn twin: Twin, in step: Step<State>
   ) throws(Operation.Failure) -> Operation.Response {
     let trialResponse: Operation.Response
     do {
-      trialResponse = try operation.apply(to: &twin, in: step)
+      trialResponse = try operation.apply(to: &twin.state, in: step)
     } catch {
-      switch Self.rehearse(operation, onCopyOf: state, in: step) {
-      case .throwsAtOnce: self.twin = consume twin
+      switch self.rehearse(operation, onCopyOf: state, in: step) {
+      case .throwsAtOnce: break
       case .throwsAfterChange:
-        self.twin = state
+        twin.state = state
         step.context.actions?.noteUndo()
       case .succeeds:
         // Some operation was not deterministic, and the state decides.
+        self.twin = nil
         _ = step.context.actions?.rewind()
         return try self.applyBesideCopy(operation, to: &state, in: step)
       }
       throw error
     }
-    guard self.reasonToReject(in: step) == nil else { return trialResponse }
+    guard self.reasonToReject(in: step) == nil else {
+      self.twin = nil
+      return trialResponse
+    }
     let trialContent: ActionBuffer.Content? = step.context.actions?.rewind()
     do {
       let response: Operation.Response = try operation.apply(to: &state, in: step)
-      if self.reasonToReject(in: step) == nil {
-        self.twin = consume twin
-        return response
-      }
+      if self.reasonToReject(in: step) == nil { return response }
     } catch {}
     // Some operation was not deterministic, and only the twin is known to be whole.
-    state = twin
+    state = twin.state
+    self.twin = nil
     step.context.actions?.restore(trialContent)
     return trialResponse
   }
 
   /// Applies an operation that cannot fail, or whose twin was decoded and so must not decide about it.
+  @inline(never)
   private func applyBeforeTwin<Operation: ReplicatedOperation<State>>(
     _ operation: Operation, with traits: OperationTraits, to state: inout State,
     in step: Step<State>
@@ -128,15 +142,16 @@ final class OperationUndo<State: ReplicatedState>: CommandUndo {
     do {
       response = try operation.apply(to: &state, in: step)
     } catch {
-      if let twin = self.twin, Self.canonicalBytes(of: state) != Self.canonicalBytes(of: twin) {
-        state = twin
+      if let twin = self.twin, Self.canonicalBytes(of: state) != Self.canonicalBytes(of: twin.state)
+      {
+        state = twin.state
         self.twin = nil
         step.context.actions?.noteUndo()
       }
       throw error
     }
     if traits.canFail, self.reasonToReject(in: step) != nil, let twin = self.twin.take() {
-      state = twin
+      state = twin.state
     } else {
       self.follow(second, in: step)
     }
@@ -151,7 +166,7 @@ final class OperationUndo<State: ReplicatedState>: CommandUndo {
     let before: State = state
     let response: Operation.Response
     do {
-      response = try Self.watching(&state) { (state) throws(Operation.Failure) in
+      response = try self.watching(&state) { (state) throws(Operation.Failure) in
         try operation.apply(to: &state, in: step)
       } ifChangedByFailure: {
         step.context.actions?.noteUndo()
@@ -172,7 +187,7 @@ final class OperationUndo<State: ReplicatedState>: CommandUndo {
       return response
     }
     // The operation has just separated the copy from the state, so that becomes the twin.
-    self.twin = consume before
+    self.twin = Twin(consume before)
     self.follow(operation, in: step)
     return response
   }
@@ -181,21 +196,20 @@ final class OperationUndo<State: ReplicatedState>: CommandUndo {
   private func follow<Operation: ReplicatedOperation<State>>(
     _ operation: Operation?, in step: Step<State>
   ) {
-    guard self.isLasting, let operation, var twin = self.twin.take() else {
+    guard self.isLasting, let operation, let twin = self.twin else {
       self.twin = nil
       return
     }
     step.context.actions?.isRehearsing = true
     defer { step.context.actions?.isRehearsing = false }
     // An operation that fails only here is not deterministic, and the twin is given up.
-    do { _ = try operation.apply(to: &twin, in: step) } catch { return }
-    self.twin = consume twin
+    do { _ = try operation.apply(to: &twin.state, in: step) } catch { self.twin = nil }
   }
 
   /// How an operation ends on the state, after it has thrown on the twin.
   private enum Rehearsal { case throwsAtOnce, throwsAfterChange, succeeds }
 
-  private static func rehearse<Operation: ReplicatedOperation<State>>(
+  private func rehearse<Operation: ReplicatedOperation<State>>(
     _ operation: Operation, onCopyOf state: State, in step: Step<State>
   ) -> Rehearsal {
     step.context.actions?.isRehearsing = true
@@ -204,7 +218,7 @@ final class OperationUndo<State: ReplicatedState>: CommandUndo {
     // After a dropped action, an inner operation has another result in a rehearsal.
     var isChanged: Bool = step.context.actions?.fault != nil
     do {
-      _ = try Self.watching(&copy) { (copy) throws(Operation.Failure) in
+      _ = try self.watching(&copy) { (copy) throws(Operation.Failure) in
         try operation.apply(to: &copy, in: step)
       } ifChangedByFailure: {
         isChanged = true
@@ -216,13 +230,11 @@ final class OperationUndo<State: ReplicatedState>: CommandUndo {
   }
 
   /// Runs a body on a state that shares its storage with a copy, and reports if it throws after a change.
-  private static func watching<Response, Failure: Error>(
+  private func watching<Response, Failure: Error>(
     _ state: inout State, _ body: (inout State) throws(Failure) -> Response,
     ifChangedByFailure: () -> Void
   ) throws(Failure) -> Response {
-    let size: Int = MemoryLayout<State>.size
-    let before = UnsafeMutableRawBufferPointer.allocate(byteCount: size, alignment: 1)
-    defer { before.deallocate() }
+    let before: UnsafeMutableRawBufferPointer = self.formerBytes
     withUnsafeMutableBytes(of: &state) { before.copyMemory(from: UnsafeRawBufferPointer($0)) }
     do {
       return try body(&state)
@@ -230,6 +242,11 @@ final class OperationUndo<State: ReplicatedState>: CommandUndo {
       if !withUnsafeMutableBytes(of: &state, { $0.elementsEqual(before) }) { ifChangedByFailure() }
       throw error
     }
+  }
+
+  @inline(never)
+  private func decodeTwin(from state: State) {
+    self.twin = Self.decodedCopy(of: state).map { Twin($0) }
   }
 
   private static func canonicalBytes(of value: some Encodable) -> [UInt8] {
