@@ -22,6 +22,20 @@ struct RemedyTests {
   private static let stores = ["file"]
   #endif
 
+  @Test("After an orderly stop, each server has a snapshot")
+  func snapshotAtStop() async throws {
+    try await Trio.with(isNumbered: true) { trio in
+      for server in trio.servers { try await server.start() }
+      try await trio.run("put", "early", "v")
+      for server in trio.servers { try await trio.expect(["early"], at: server) }
+      try await trio.stop()
+      for server in trio.servers {
+        let names: [String] = try trio.files.names(in: server.data + "/snapshots")
+        #expect(names.contains { $0.hasSuffix(".snapshot") })
+      }
+    }
+  }
+
   @Test("Neither a removal nor a wrong address costs the majority")
   func leave() async throws {
     try await Trio.withKeys { trio in
@@ -228,11 +242,14 @@ extension Trio {
   fileprivate var files: SystemFileSystem { SystemFileSystem() }
 
   /// Calls the body with three peers that have all applied the keys `early`, `middle` and `late`.
+  ///
+  /// Their first stop stores no snapshot, so only their logs have the keys.
   fileprivate static func withKeys(store: String = "file", _ body: (Trio) async throws -> Void)
     async throws
   {
+    let withoutSnapshots: [String] = ["--snapshot-after", "0", "--snapshot-after-bytes", "0"]
     try await Trio.with(["--store", store], isNumbered: true) { trio in
-      for server in trio.servers { try await server.start() }
+      for server in trio.servers { try await server.start(with: withoutSnapshots) }
       for key in ["early", "middle", "late"] { try await trio.run("put", key, "v") }
       for server in trio.servers { try await trio.expect(["early", "middle", "late"], at: server) }
       try await body(trio)

@@ -252,7 +252,7 @@ package struct ServerRunner: Sendable {
     return Announcement(member: member, apiAddress: address)
   }
 
-  /// Closes the API port, and stops the node.
+  /// Closes the API port, and stops the node, which then stores a snapshot.
   ///
   /// A leader transfers its leadership first, since other servers redirect clients to its port.
   /// A node whose log is archived keeps running, since its server stops it after the last entries.
@@ -260,6 +260,7 @@ package struct ServerRunner: Sendable {
     _ node: RaftNode<Machine>, _ service: HostedService, _ port: HTTPServer
   ) async {
     service.willStop()
+    node.storeSnapshotAtStop(before: node.clock.deadline(in: self.settings.drainTimeout))
     let archivesLog: Bool = self.settings.backups?.logInterval != nil
     if node.isLeader, node.voterIDs.contains(where: { $0 != node.id }) {
       if self.forwardTimeout == nil, !archivesLog {

@@ -43,7 +43,7 @@ struct Demo: Sendable {
     } else {
       try await self.perform(client)
     }
-    try await self.servers.concurrently { try await $0.stop(within: .seconds(5)) }
+    try await self.servers.concurrently { try await $0.stop() }
   }
 
   private func perform(_ client: KVClient) async throws(Failure) {
