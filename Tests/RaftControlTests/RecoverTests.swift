@@ -35,6 +35,9 @@ struct RecoverTests {
     try await withHosts(3) { hosts, peers, _ in
       try await hosts[0].createGroup("a", on: [1, 2], within: Self.limit)
       try await hosts[0].group("a", within: Self.limit).write(7, within: Self.limit)
+      // The digest of the write would move the end of the log.
+      let node = try await hosts[0].group("a", within: Self.limit).node
+      try await LoopbackSite.until { node.stateCheck?.isDue != true }
       let look = ["recover", "a", peers[2], "--lost", "2"]
       #expect(throws: UsageError.self) { try Invocation(look + ["--last", "T1-N1.1"]) }
       #expect(throws: UsageError.self) { try Invocation(look + ["--unsafe"]) }

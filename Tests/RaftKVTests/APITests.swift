@@ -100,7 +100,7 @@ struct APITests {
 
   @Test("Writes return their log position, and reads the version")
   func writeAndRead() async throws {
-    try await ServerUnderTest.withLeader { server in
+    try await ServerUnderTest.withQuietLeader { server in
       let before = try JSONDocument(try await server.text("/metrics")).root["Ok"]
       let last = try before["last_log_index"].int()
       func respond(_ index: Int, _ value: String) -> String {

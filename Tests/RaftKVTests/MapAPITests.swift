@@ -16,7 +16,10 @@ struct MapAPITests {
 
   @Test("Keys are listed and watched at any server, and end by themselves")
   func keys() async throws {
-    try await ServerUnderTest.withCluster([1, 2]) { servers in
+    try await ServerUnderTest.withCluster([1, 2]) {
+      // A digest would advance the revision between two listings.
+      $0.configuration.digestInterval = 0
+    } _: { servers in
       let (leader, follower) = (servers[0], servers[1])
       let start = try await follower.text("/watch", "{}")
       let revision = try JSONDocument(start).root["Ok"]["revision"].uint64()

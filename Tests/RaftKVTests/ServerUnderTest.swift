@@ -131,6 +131,16 @@ struct ServerUnderTest: Sendable {
     try await self.withCluster([1]) { try await body($0[0]) }
   }
 
+  /// Runs a cluster of one server that logs no digests, for a test of exact log positions.
+  static func withQuietLeader(_ body: @Sendable (ServerUnderTest) async throws -> Void) async throws
+  {
+    try await self.withCluster([1]) {
+      $0.configuration.digestInterval = 0
+    } _: {
+      try await body($0[0])
+    }
+  }
+
   /// Makes the first of these servers found a cluster, and the others join it as voters.
   static func formCluster(_ servers: [ServerUnderTest]) async throws {
     #expect(try await servers[0].text("/init", "[]") == #"{"Ok":null}"#)

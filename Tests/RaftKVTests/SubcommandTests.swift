@@ -12,7 +12,7 @@ import Testing
 struct SubcommandTests {
   @Test("put, get and cas print for people or for programs, and say how it went by their status")
   func keys() async throws {
-    try await ServerUnderTest.withLeader { server in
+    try await ServerUnderTest.withQuietLeader { server in
       let client = server.client()
       let text = KeySubcommands(client: client, format: .text)
       let json = KeySubcommands(client: client, format: .json)

@@ -75,7 +75,10 @@ struct BusyDatabaseTests {
         try await RaftServer(
           SQLMachine(in: directory, functions: [goesOn]), at: address, in: directory,
           peers: site.addresses
-        ) { $0.logger = site.logger }
+        ) {
+          $0.logger = site.logger
+          $0.configuration.digestInterval = 0
+        }
       }
       try await servers[0].execute("CREATE TABLE t AS SELECT 1 AS x", within: Hosts.limit)
       let leader = try #require(servers.first { $0.node.isLeader })
