@@ -32,6 +32,29 @@ struct ClientBalancerTests {
     }
   }
 
+  @Test("Calls succeed although the balancer first chooses a server that is cut off, ten times")
+  func cutOffServer() async throws {
+    try await TestCluster.run(Entries()) { cluster in
+      let cutOff: NodeID = try await cluster.isolate(.follower)
+      let leader: NodeID = try await cluster.id(of: .leader)
+      try await cluster.advance(by: .seconds(10))
+      let badChoicesLeft = Guarded<Int>(0)
+      let balancer = ScriptedCaller(in: cluster) { address, request, send throws(TransportError) in
+        guard address == "balancer:1" else { throw .unreachable("only the balancer has a route") }
+        guard request.action != .greet, badChoicesLeft.withLock({ $0 > 0 }) else {
+          return try await send(cluster.address(Int(leader.rawValue)))
+        }
+        badChoicesLeft.withLock { $0 -= 1 }
+        return try await send(cluster.address(Int(cutOff.rawValue)))
+      }
+      let client = try RaftClient<Entries>(["balancer:1"], over: balancer, clock: cluster.clock)
+      badChoicesLeft.withLock { $0 = 10 }
+      #expect(try await client.write(1) == 1)
+      #expect(badChoicesLeft.withLock { $0 } == 0)
+      try await cluster.heal()
+    }
+  }
+
   @Test("The retry delay still grows at the address of a witness itself")
   func witnessItself() async throws {
     try await TestCluster.run(Entries(), servers: 1) { cluster in

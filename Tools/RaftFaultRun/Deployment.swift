@@ -239,7 +239,8 @@ final class Deployment<Server: DeployedServer> {
       try await self.machines.endFaults()
       for id in self.cluster.ids {
         guard let server = try? self.cluster[id] else {
-          return "not healthy: server \(id) does not start"
+          let error: String? = self.machines.startErrors[Int(id.rawValue)]
+          return "not healthy: server \(id) does not start: \(error ?? "it has stopped by itself")"
         }
         guard let problem = await self.problem(of: server) else { continue }
         // The newest server may know why it is no voter.

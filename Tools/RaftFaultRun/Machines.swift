@@ -49,6 +49,8 @@ final class Machines<Server: DeployedServer> {
   private var listingNoOthers: Set<Int> = []
   /// The servers whose databases have lacked space since the faults last ended.
   private var withoutSpace: Set<Int> = []
+  /// Why the last start of a corrupt server has failed.
+  private(set) var startErrors: [Int: String] = [:]
   var backupToRestore: String?
   let bucket: FaultyBucket
   /// What each server runs from its next start on, and the numbers of the builds that they run now.
@@ -257,7 +259,9 @@ final class Machines<Server: DeployedServer> {
 
   /// A corrupt server may fail to start, since it keeps its data while the others are no majority.
   func startUnlessCorrupt(_ number: Int) async throws {
+    self.startErrors[number] = nil
     do { try await self.start(number) } catch {
+      self.startErrors[number] = "\(error)"
       guard try self.isExplained(error, at: number) || self.cluster.disk(number).isHalted else {
         throw FaultRun.Violation("server failed: the start of number \(number): \(error)")
       }

@@ -1,3 +1,5 @@
+import Synchronization
+
 extension EngineDriver {
   /// Publishes the node's state in its metrics, at the end of a turn.
   mutating func publish() {
@@ -10,6 +12,7 @@ extension EngineDriver {
     self.catchUp.note(
       committed: status.hasCommitInCurrentTerm ? status.clusterCommitIndex : nil,
       applied: self.engine.applied, contactEnd: status.leaderContactEnd, at: self.now)
+    self.publishLeaderContact(status)
     if status.isRolledBack || !self.problems.reported.isEmpty { self.noteEngineProblems() }
     if self.problems.hasChanged { self.publishProblems() }
     let changed = self.core.board.update { metrics in
@@ -53,6 +56,15 @@ extension EngineDriver {
     let metrics = core.board.latest
     if self.isMeasuring { self.setGauges(metrics, changed) }
     if core.events.isWatched { core.events.settle(metrics, at: core.timestamp(of: self.now)) }
+  }
+
+  /// Publishes when the contact with a leader ends, for ``RaftNode/isCutOff``.
+  private mutating func publishLeaderContact(_ status: EngineStatus) {
+    // A leader takes a turn when it loses its quorum, but none while it is quiescent.
+    let end: Instant? = status.hasQuorumContact ? .distantFuture : status.leaderContactEnd
+    let former: Int64 = self.core.leaderContactEnd.load(ordering: .relaxed)
+    self.core.leaderContactEnd.store(
+      end?.nanoseconds ?? min(former, self.now.nanoseconds), ordering: .relaxed)
   }
 }
 

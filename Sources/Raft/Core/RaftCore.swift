@@ -35,6 +35,8 @@ final class RaftCore: Sendable {
   let withheld = Atomic<UInt8>(0)
   /// Whether this follower has no room for the leader's next entries.
   let isStuckForSpace = Atomic(false)
+  /// When the node's contact with a leader ends or has ended, in nanoseconds of its clock.
+  let leaderContactEnd = Atomic<Int64>(.max)
   /// Counts the application's reads, so that some of them yield.
   let readCount = Atomic<UInt>(0)
   /// While the newest snapshot is missing: how many builds had failed before.

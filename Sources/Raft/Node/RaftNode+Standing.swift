@@ -1,3 +1,5 @@
+import Synchronization
+
 extension RaftNode {
   /// Whether this node leads, as far as it knows; also while it rejects writes, see
   /// ``acceptsWrites``.
@@ -27,6 +29,13 @@ extension RaftNode {
   /// Use it for health checks: on a node that is cut off, ``leader`` still names the last leader.
   public var hasLeaderContact: Bool {
     get async { await self.standing.hasLeaderContact }
+  }
+
+  /// Whether this node has had no contact with a leader for longer than a failover takes.
+  package var isCutOff: Bool {
+    let end = Instant(nanoseconds: self.core.leaderContactEnd.load(ordering: .relaxed))
+    let now: Instant = self.core.clock.now()
+    return end < now && end + self.configuration.electionTimeoutMax * 2 < now
   }
 
   /// The metrics, together with the values that depend on the current time.

@@ -172,6 +172,7 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     case .writes, .queries: break
     default: try replica.checkLength(of: call.payload.count)
     }
+    if call.header.action.needsLeader { try replica.checkLeaderContact() }
     switch call.header.action {
     case .greet:
       var greeting = try await replica.greeting(of: cluster, at: self.owner)

@@ -19,6 +19,15 @@ struct ClientRequest: Hashable, Codable, Sendable {
     case result(token: UInt64)
     case eventPosition
     case events(after: EventPosition)
+
+    /// Whether a replica can serve it only with the help of a leader.
+    var needsLeader: Bool {
+      switch self {
+      case .write, .writes, .eventPosition: true
+      case .query(_, let isLocal), .queries(let isLocal): !isLocal
+      case .greet, .rest, .result, .events: false
+      }
+    }
   }
 
   /// What the client expects; the server does not compare what is `nil`.

@@ -26,6 +26,18 @@ extension RaftServer {
       .tooLarge, "the request has \(byteCount) bytes, and the limit is \(bytesMax)")
   }
 
+  /// Throws at once if this replica has long been without a leader.
+  ///
+  /// Waiting for one would use up the time in which the client can try other servers. A load
+  /// balancer may choose this host again and again, since it is ready for its other groups.
+  func checkLeaderContact() throws(ClusterError) {
+    guard self.node.isCutOff else { return }
+    // A quiescent replica may only have had no reason to look for its leader.
+    self.node.hosting?.wake()
+    throw self.replica.explained(
+      ClusterError(.unavailable, "no leader is in contact with this server", cause: .noLeader))
+  }
+
   /// Returns the remaining time for a client's write, or throws `tooLate` if the write is stale.
   ///
   /// A write may be delayed, for example in a suspended process, while its client retries it
