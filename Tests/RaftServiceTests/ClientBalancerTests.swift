@@ -55,6 +55,25 @@ struct ClientBalancerTests {
     }
   }
 
+  @Test("A host that is cut off, and lacks the group, sends a client on at once")
+  func cutOffHost() async throws {
+    try await Hosts.with(4) { hosts in
+      try await hosts[1].createGroup("a", on: [1, 2, 3])
+      try await hosts.isolate(4)
+      try await hosts.advance(by: .seconds(10))
+      let badChoicesLeft = Guarded<Int>(10)
+      let balancer = ScriptedCaller(in: hosts) { address, _, send throws(TransportError) in
+        guard address == "balancer:1" else { throw .unreachable("only the balancer has a route") }
+        let isBad: Bool = badChoicesLeft.withLock { exchange(&$0, with: max($0 - 1, 0)) > 0 }
+        return try await send(hosts.address(isBad ? 4 : 1))
+      }
+      let client = try RaftClient<Entries>(
+        ["balancer:1"], group: "a", over: balancer, clock: hosts.clock)
+      #expect(try await client.write(1) == 1)
+      try await hosts.heal()
+    }
+  }
+
   @Test("The retry delay still grows at the address of a witness itself")
   func witnessItself() async throws {
     try await TestCluster.run(Entries(), servers: 1) { cluster in

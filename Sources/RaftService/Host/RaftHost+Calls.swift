@@ -39,7 +39,17 @@ extension RaftHost: GroupHost {
     self.heartbeats.register(in: &table)
     self.network.serve(GroupCalls(table, self.heartbeats))
     self.registry.host = self
-    self.registry.serveClients(by: ClientFrontend(at: self.registry, for: .groups(self.group)))
+    self.registry.serveClients(
+      by: ClientFrontend(at: self.registry, for: .groups(self.groupForClient)))
+  }
+
+  /// Returns the replica for a client's request, or an error that sends the client to other hosts.
+  private func groupForClient(_ name: String, within limit: Duration) async throws(ClusterError)
+    -> RaftServer<Machine>
+  {
+    // Without a replica, the registry must say where the group is.
+    if self.replicas[name] == nil { try self.registry.checkLeaderContact() }
+    return try await self.group(name, within: limit)
   }
 
   /// Adds the handlers for operator calls that a host implements differently from a single server.
