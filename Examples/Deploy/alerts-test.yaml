@@ -339,6 +339,16 @@ tests:
             exp_annotations: {summary: "Effects of kv keep failing: run raftctl effects."}
   - interval: 1m
     input_series:
+      - {series: "raft_effects_held{job='kv',instance='a'}", values: 1x10 0x10 1x60}
+    alert_rule_test:
+      - {eval_time: 40m, alertname: RaftEffectsHeld}
+      - eval_time: 60m
+        alertname: RaftEffectsHeld
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv}
+            exp_annotations: {summary: "Effects of kv are paused or restored: run raftctl effects resume."}
+  - interval: 1m
+    input_series:
       - {series: "raft_timers_failing{job='kv',instance='a'}", values: 1x5 0x10 3x60}
     alert_rule_test:
       - {eval_time: 20m, alertname: RaftTimersFailing}

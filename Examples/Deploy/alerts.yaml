@@ -190,6 +190,11 @@ groups:
         for: 30m
         labels: {severity: ticket}
         annotations: {summary: "Effects of {{ $labels.job }} keep failing: run raftctl effects."}
+      - alert: RaftEffectsHeld
+        expr: max by (job) (raft_effects_held) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations: {summary: "Effects of {{ $labels.job }} are paused or restored: run raftctl effects resume."}
       - alert: RaftGroupsTroubled
         expr: raft_groups_troubled > 0
         for: 30m

@@ -168,6 +168,10 @@ extension Decoder {
       WriteEnvelope(.command(key: .init(text: "order-2", fingerprint: 3, lifetime: 4, keysMax: 5))),
       WriteEnvelope(.coordination(.release(name: "job", claim: 6))),
       WriteEnvelope(.timer(Stamp(time: .epoch, number: 7))),
+      WriteEnvelope(
+        .keyEviction(KeyEviction(sparedTime: 5, lastExpiry: Timestamp(nanoseconds: 9)))),
+      WriteEnvelope(.application(.pause(queue: "mail"))),
+      WriteEnvelope(.application(.resume(queue: nil))),
       WriteEnvelope(.undoNotice), WriteEnvelope(.comparison(.request)),
       WriteEnvelope(
         .comparison(
@@ -269,7 +273,8 @@ extension Decoder {
     [0, 1, 5].map { count in
       ForwardedBatch(
         leadership: Self.serviceLeader, origin: 1, number: 3, oldest: 2,
-        envelopes: EncodedEntries(Self.envelopes.prefix(count).map(Self.bytes(of:))))
+        envelopes: EncodedEntries(Self.envelopes.prefix(count).map(Self.bytes(of:))),
+        timeLimit: count == 1 ? .init(sentAt: Timestamp(nanoseconds: 7), nanoseconds: 9) : nil)
     }
   }
 

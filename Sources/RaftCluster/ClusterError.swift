@@ -7,7 +7,7 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
   public enum Kind: String, Sendable, Codable {
     /// No leader took the request in time, the task was cancelled, or this server has stopped. Retry.
     case unavailable
-    /// Too many writes wait, or too many idempotency keys are stored. Retry later.
+    /// Calls arrive faster than they can be served, or keys, timers or effects are at their limit. Retry later.
     case overloaded
     /// The write does not fit the disk of the leader, or those of a majority.
     case storageFull
@@ -35,7 +35,7 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
 
   /// What the library's own decisions need to know beyond the kind.
   package enum Cause: String, Sendable {
-    case noLeader, tooLate, slowQuery, encryption, witness, otherCluster, ownDisk
+    case noLeader, tooLate, slowQuery, encryption, witness, otherCluster, ownDisk, busy
   }
 
   /// The cause.

@@ -24,7 +24,7 @@ package final class PeerVersions: Sendable {
     case effectOptions = 7
     /// Cancellations that keep the completion, values of handlers, and effects that are kept when given up.
     case effectOutcomes = 8
-    /// The undo of operations in memory that throw.
+    /// The undo of operations in memory that throw, and the other rules of release 0.8.0.
     case wholeOperations = 9
 
     /// Each ``LeaseExtension``.
@@ -33,6 +33,13 @@ package final class PeerVersions: Sendable {
     static let migrations = Feature.confirmationParts
     /// A command of a ``Migrator`` that accepts another text for applied steps.
     static let migrationRepairs = Feature.effectOutcomes
+
+    /// The time limit of a ``ForwardedBatch``.
+    static let timeLimits = Feature.wholeOperations
+    /// Each ``KeyEviction``.
+    static let keyEvictions = Feature.wholeOperations
+    /// The ``Holds`` of side effects and timers.
+    static let holds = Feature.wholeOperations
 
     static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
   }
@@ -81,6 +88,9 @@ package final class PeerVersions: Sendable {
   /// Whether no replica is known to need all sections in each file of ends of the log archive.
   package var allowsBaselines: Bool { self.isKnownToAll(.effectOutcomes) }
 
+  /// Whether no replica is known to ignore ``Holds``.
+  package var allowsHolds: Bool { !self.isKnownToLack(.holds) }
+
   /// Whether each replica has responded with the feature.
   func isSupportedByAll(_ feature: Feature) -> Bool {
     self.state.withLock { $0.isComplete && $0.lowestKnown >= feature.rawValue }
@@ -95,6 +105,9 @@ package final class PeerVersions: Sendable {
   var hasOlderMember: Bool {
     self.state.withLock { (1..<ServiceState.version).contains($0.lowestKnown) }
   }
+
+  /// Asks all replicas again, unless that has just been done.
+  func askAll() async { await self.recentSurvey().value }
 
   /// Asks those replicas again, however recent their last response is.
   func askOlderMembers() async { _ = await self.survey(from: 1, below: ServiceState.version) }

@@ -3,36 +3,54 @@ package import Raft
 extension RaftNode {
   /// Reads the machine, and retries while there is no leader, or this node is behind or being filled.
   ///
-  /// - Parameter name: The name under which the body is measured; `nil` if it is not, or measures itself.
+  /// - Parameters:
+  ///   - consistency: How current the state must be.
+  ///   - limit: How long to retry.
+  ///   - name: The name under which the body is measured; `nil` if it is not, or measures itself.
+  ///   - gate: Counts the wait for the machine; `nil` for a read that no overload may reject.
+  ///   - body: Reads the machine.
   package func read<Value: Sendable>(
     _ consistency: ReadConsistency, retryingFor limit: Duration, named name: CallName? = nil,
+    through gate: CallGate? = nil,
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
     guard let clock = self.clock.executing else {
-      return try await self.retry(consistency, limit, name, body)
+      return try await self.retry(consistency, limit, name, gate, body)
     }
-    return try await clock.attend { await self.result(consistency, limit, name, body) }.get()
+    return try await clock.attend { await self.result(consistency, limit, name, gate, body) }.get()
   }
 
   private func result<Value: Sendable>(
-    _ consistency: ReadConsistency, _ limit: Duration, _ name: CallName?,
+    _ consistency: ReadConsistency, _ limit: Duration, _ name: CallName?, _ gate: CallGate?,
     _ body: @escaping @Sendable (Machine) -> Value
   ) async -> Result<Value, ClusterError> {
-    do { return .success(try await self.retry(consistency, limit, name, body)) } catch {
+    do { return .success(try await self.retry(consistency, limit, name, gate, body)) } catch {
       return .failure(error)
     }
   }
 
   private func retry<Value: Sendable>(
-    _ consistency: ReadConsistency, _ limit: Duration, _ name: CallName?,
+    _ consistency: ReadConsistency, _ limit: Duration, _ name: CallName?, _ gate: CallGate?,
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
     let deadline = self.clock.deadline(in: limit)
-    let value = try await self.retry(consistency, until: deadline) { () throws(ReadError) in
+    var rejection: ClusterError?
+    let value = try await self.retry(consistency, until: deadline) {
+      () throws(ReadError) -> Value? in
+      do throws(ClusterError) { try gate?.enter(within: limit) } catch {
+        rejection = error
+        return nil
+      }
+      var isServed: Bool = false
+      defer { gate?.leave(isServed: isServed) }
       // A short limit is meant for the leader, and not for the batch that is being applied.
-      try await self.read(waitingAtMost: max(deadline.remaining, .seconds(1)), named: name, body)
+      let value: Value? = try await self.read(
+        waitingAtMost: max(deadline.remaining, .seconds(1)), named: name, body)
+      isServed = value != nil
+      return value
     }
     if let value { return value }
+    if let rejection { throw rejection }
     guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
     throw ClusterError(.unavailable, "timeout: a slow query or command keeps the machine busy")
   }

@@ -24,6 +24,8 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
   package let stopped = Promise<Void>()
   /// Slow observers of a state in memory evaluate one at a time, so that writes and reads pass in between.
   package let observerTurns = Permits(1)
+  /// Rejects the queries of the application and its clients while they overload the replica.
+  package let queryGate: CallGate
   /// The number of calls that hold a lock, or wait for one.
   private let lockHolders = Guarded(0)
 
@@ -38,6 +40,7 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
       application: forwarding.application)
     self.application = ApplicationRunner(forwarding: forwarding)
     self.stopping = Promise()
+    self.queryGate = CallGate(for: "queries", clock: forwarding.node.clock)
     self.migrator =
       forwarding.changeStore?.status.hasMigrations == true
       ? Migrator(forwarding, self.administration, until: self.stopping) : nil

@@ -9,7 +9,7 @@ extension RaftServer {
   ///
   /// - Parameters:
   ///   - command: The command.
-  ///   - key: Makes the retries of your own clients safe: for ``ServerOptions/keyLifetime``, the
+  ///   - key: Makes the retries of your own clients safe: for ``ServerOptions/keyRetention``, the
   ///     same command with this key gets the first response at any server, and is not applied
   ///     again. It has 1 to 256 bytes, and needs a response that is `Codable`, `Void`, or a
   ///     `Result` of such types.
@@ -62,20 +62,24 @@ extension RaftServer {
     _ consistency: ReadConsistency, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
-    try await self.read(named: .closure, consistency, within: limit, body)
+    try await self.read(named: .closure, consistency, within: limit, through: self.queryGate, body)
   }
 
   /// Reads the state machine, and records the body's time in the metrics under `name`.
   ///
-  /// With `nil`, nothing is recorded, so that the body can measure itself.
+  /// With `nil`, nothing is recorded, so that the body can measure itself. Without a gate, no
+  /// overload rejects the read.
   @inline(__always)
   package func read<Value: Sendable>(
     named name: CallName?, _ consistency: ReadConsistency, within limit: Duration,
+    through gate: CallGate? = nil,
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
     await self.node.yieldAfterManyReads()
-    do { return try await self.node.read(consistency, retryingFor: limit, named: name, body) } catch
-    {
+    do {
+      return try await self.node.read(
+        consistency, retryingFor: limit, named: name, through: gate, body)
+    } catch {
       throw self.replica.explained(error)
     }
   }
@@ -87,16 +91,18 @@ extension RaftServer {
     _ consistency: ReadConsistency = .linearizable, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (Machine) throws -> Value
   ) async throws -> Value {
-    try await self.read(throwingAs: .closure, consistency, within: limit, body)
+    try await self.read(
+      throwingAs: .closure, consistency, within: limit, through: self.queryGate, body)
   }
 
   /// Reads the state machine, and records the body in the metrics, as a failed call if it throws.
   func read<Value: Sendable>(
     throwingAs name: CallName, _ consistency: ReadConsistency, within limit: Duration,
+    through gate: CallGate? = nil,
     _ body: @escaping @Sendable (Machine) throws -> Value
   ) async throws -> Value {
     let meter: CallMeter? = self.node.callMeter
-    return try await self.read(named: nil, consistency, within: limit) { machine in
+    return try await self.read(named: nil, consistency, within: limit, through: gate) { machine in
       Result { try meter.measure(name) { try body(machine) } }
     }.get()
   }

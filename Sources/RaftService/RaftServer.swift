@@ -194,7 +194,9 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     let forwarding = Forwarding(
       self.node, caller: caller, on: self.shared.transport.executor,
       keyLifetime: options.keyLifetime,
-      keys: KeyService(self.node, caller: caller, keysMax: options.keyCountMax, logger: logger),
+      keys: KeyService(
+        self.node, caller: caller, keysMax: options.keyCountMax, retention: options.keyRetention,
+        logger: logger),
       isStateInMemory: options.isStateInMemory, limits: self.shared.applicationLimits())
     self.replica = ReplicaService(
       forwarding, formation: formation, on: self.shared.transport.executor)
@@ -209,7 +211,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   /// Creates the replica of a group, which shares the port and the options of the host's own server.
   init(
     _ node: RaftNode<Machine>, beside host: RaftServer<GroupRegistry>, caller: any ServiceCaller,
-    sharing: SharedForwarding? = nil, eventBudget: EventBudget? = nil, logger: NodeLogger
+    sharing: SharedForwarding? = nil, budgets: HostBudgets? = nil, logger: NodeLogger
   ) {
     self.node = node
     self.member = host.member
@@ -222,7 +224,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       Forwarding(
         node, caller: caller, on: host.executor, keyLifetime: host.options.keyLifetime,
         keys: host.forwarding.keys, isStateInMemory: host.options.isStateInMemory,
-        limits: host.shared.applicationLimits(within: eventBudget), shared: sharing),
+        limits: host.shared.applicationLimits(within: budgets), shared: sharing),
       on: host.executor)
     node.setMonitor(host.shared.monitor)
     node.reportWarnings(to: logger)
@@ -234,6 +236,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   @inline(__always) var options: ServerOptions { self.shared.options }
   var transport: any ServerTransport { self.shared.transport }
   package var forwarding: Forwarding<Machine> { self.replica.forwarding }
+  package var queryGate: CallGate { self.replica.queryGate }
   package var migrator: Migrator<Machine>? { self.replica.migrator }
   /// Forms or joins the cluster; `nil` for the replica of a group.
   var formation: Formation<Machine>? { self.replica.formation }

@@ -27,6 +27,12 @@ public struct ServerOptions: Sendable {
   /// For a ``RaftHost`` it is the backup of a host. All its groups then exist from the cluster's first
   /// moment, and their writes wait until they are filled. Keep it set until they are.
   public var restore: String?
+  /// Whether a state that this server restores performs its side effects and fires its timers at once.
+  ///
+  /// By default, a restored state with pending effects or due timers holds both until
+  /// ``RaftServer/resumeEffects(queue:within:)``, so that you can compare it with the outside world
+  /// first. Give all servers the same value.
+  public var resumesAfterRestore: Bool = false
   /// Lets the leader take backups at an interval; give all servers the same value.
   public var backups: BackupSchedule?
   /// The servers that fail together with this one, such as a rack or an availability zone.
@@ -69,11 +75,19 @@ public struct ServerOptions: Sendable {
   public var clientWorkLimit = 100_000_000
   /// Further names of the machine's type under which clients are accepted, such as a former one.
   public var clientMachineNames: Set<String> = []
-  /// How long the cluster remembers the idempotency keys of this server's writes.
+  /// How long the cluster remembers each idempotency key of this server's writes at least.
+  ///
+  /// The keys that a ``RaftClient`` generates for its own retries last exactly that long. Give all
+  /// servers the same value if it exceeds an hour.
   public var keyLifetime: Duration = .seconds(600)
+  /// How long the cluster remembers the idempotency keys that callers choose; default one day.
+  ///
+  /// Beyond a tenth of ``keyCountMax`` such keys, on a server or in all groups of a host, the oldest
+  /// that have outlived ``keyLifetime`` are dropped. A retry with such a key is applied again.
+  public var keyRetention: Duration = .seconds(86_400)
   /// How many idempotency keys a cluster, or each group of a host, keeps: 1 to 100 million.
   ///
-  /// While that many have not expired, writes with new keys are rejected as `overloaded`. A key takes
+  /// While that many are within ``keyLifetime``, writes with new keys are rejected as `overloaded`. A key takes
   /// about 64 bytes and its response. Give all servers the same value.
   public var keyCountMax = 10_000_000
   /// How much memory the newest events of a `RaftApplication` take, on a server or in each group.
@@ -82,10 +96,10 @@ public struct ServerOptions: Sendable {
   /// error. Snapshots have these events too. The groups of a host also share a limit: see
   /// ``RaftHostOptions/memoryBytesMax``.
   public var eventBytesMax = 4 << 20
-  /// How many side effects may be pending before the operations that ask for more are rejected as
-  /// `overloaded`, and their timers wait.
+  /// How many side effects may be pending or given up before the operations that add to the longest
+  /// queues are rejected as `overloaded`, and their timers wait.
   ///
-  /// A long effect counts once more for each 16 KiB.
+  /// Other queues can take as many again. A long effect counts once more for each 16 KiB.
   public var effectCountMax = 10_000
   /// How many timers may be pending, on a server or in each group, before the operations that set more
   /// are rejected as `overloaded`.

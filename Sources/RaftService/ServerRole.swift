@@ -63,15 +63,16 @@ final class SharedResources: Sendable {
     self.subscriberShare = options.clock is SystemClock ? SharedTime() : nil
   }
 
-  /// The limits of the server's own replica, or of a group whose events count towards a budget.
-  func applicationLimits(within eventBudget: EventBudget? = nil) -> ApplicationLimits {
+  /// The limits of the server's own replica, or of a group that shares the budgets of a host.
+  func applicationLimits(within budgets: HostBudgets? = nil) -> ApplicationLimits {
     var limits = ApplicationLimits()
     limits.eventBytesMax = self.options.eventBytesMax
     limits.effectCountMax = self.options.effectCountMax
     limits.timerCountMax = self.options.timerCountMax
     // The rest of the time is for the reports.
     limits.attemptGrace = self.options.drainTimeout * 0.9
-    limits.eventBudget = eventBudget
+    limits.eventBudget = budgets?.events
+    limits.pendingBudget = budgets?.pending
     limits.subscriberShare = self.subscriberShare
     limits.logThrottle = self.logThrottle
     return limits

@@ -1,4 +1,5 @@
 import RaftPlatform
+import Synchronization
 
 extension Connection {
   /// Sends `bytes`, then `rest`; bytes that the socket does not accept at once wait.
@@ -18,6 +19,9 @@ extension Connection {
 
   /// The memory that unsent bytes retain.
   package var retainedBytes: Int { self.outgoing.retainedCount + self.pendingPlaintext.count }
+
+  /// The bytes that all connections of the process have yet to send.
+  package static var totalUnsentBytes: Int { OutgoingQueue.totalByteCount.load(ordering: .relaxed) }
 
   /// Passes bytes to the socket, or lets them wait for it.
   func transmit(_ bytes: [UInt8], _ rest: [UInt8]) -> WriteOutcome {

@@ -1,12 +1,18 @@
 import RaftCollections
 import RaftPlatform
+import Synchronization
 
 /// Bytes that the socket has not accepted yet, in order.
 struct OutgoingQueue {
   private var chunks = Deque<[UInt8]>()
   /// How many bytes of the first chunk are sent.
   private var sentOfFirst = 0
-  private(set) var byteCount = 0
+  private(set) var byteCount = 0 {
+    didSet { Self.totalByteCount.wrappingAdd(self.byteCount - oldValue, ordering: .relaxed) }
+  }
+
+  /// The bytes of all queues of the process.
+  static let totalByteCount = Atomic<Int>(0)
 
   /// Smaller chunks are combined, so that a flush needs fewer system calls.
   private static let joinBelow = 16 << 10
@@ -41,7 +47,9 @@ struct OutgoingQueue {
   }
 
   mutating func removeAll() {
-    self = OutgoingQueue()
+    self.chunks = Deque()
+    self.sentOfFirst = 0
+    self.byteCount = 0
   }
 
   /// Sends until all bytes are sent or the socket accepts no more.

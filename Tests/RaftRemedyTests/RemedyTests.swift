@@ -28,6 +28,7 @@ struct RemedyTests {
     case .statesDiffer: MachineWays.statesDiffer
     case .timersFailing: DatabaseWays.timersFailing
     case .effectsFailing: WriteWays.effectsFailing
+    case .effectsHeld: WriteWays.effectsHeld
     case .snapshotFailing: DiskWays.snapshotFailing
     case .backupFailing: BackupWays.failing
     case .archiveBehind: BackupWays.archiveBehind

@@ -139,6 +139,32 @@ enum WriteWays {
     },
   ]
 
+  static let effectsHeld: [WayOut] = [
+    WayOut("effects are paused", following: "raftctl effects resume") { drill in
+      let received = Guarded<[Int]>([])
+      try await RegisterHosts.withOne(
+        prepare: { host in
+          host.runOnEachReplica { _, replica in
+            try await replica.performEffects { number, _ in received.withLock { $0.append(number) }
+            }
+          }
+        },
+        body: { hosts in
+          _ = try await hosts.operate(at: 2) {
+            try await $0.setEffects(paused: true, queue: nil, in: "a")
+          }
+          try await hosts[1].group("a").write(Register.Send(number: 7, attempts: nil))
+          #expect(try await drill.expectProblem(at: hosts[2], in: hosts).contains("group 'a'"))
+          #expect(received.withLock { $0 }.isEmpty)
+          _ = try await hosts.operate(at: 2) {
+            try await $0.setEffects(paused: false, queue: nil, in: "a")
+          }
+          try await drill.expectRecovery(of: hosts, with: [1])
+          #expect(received.withLock { $0 } == [7])
+        })
+    }
+  ]
+
   /// Lets an effect of a group fail, mends its receiver, and passes the ID that `raftctl effects` lists.
   private static func failEffect(
     for drill: Drill, attempts: Int?, expecting expected: [Int],

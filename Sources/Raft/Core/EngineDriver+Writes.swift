@@ -33,6 +33,11 @@ extension EngineDriver {
     if time == nil || !self.batch.writes.needs.isEmpty, self.acceptsWrites() {
       guard time != nil, self.provideVersions() else { return }
     }
+    // The clock is read after the timestamp, so that no pause of the process can come in between unseen.
+    if !self.batch.writes.deadlines.isEmpty {
+      let overdue: [Writer] = self.batch.writes.takeWriters(overdueAt: core.clock.now())
+      if !overdue.isEmpty { core.machine.reject(overdue, .noQuorum) }
+    }
     if self.engine.leadershipNow() != nil { self.rejectWritesWithoutRoom(of: core) }
     guard !self.batch.writes.ends.isEmpty, self.failure == nil else { return }
     if self.isMeasuring { self.note(self.batch.writes.ends.count, in: .writeBatch) }

@@ -7,6 +7,12 @@ extension Mailbox.WriteBatch {
     return self.takeWriters(at: misplaced)
   }
 
+  /// Removes the writes whose deadline has passed, and returns their writers.
+  mutating func takeWriters(overdueAt now: Instant) -> [Writer] {
+    guard self.deadlines.contains(where: { $0.end < now }) else { return [] }
+    return self.takeWriters(at: Set(self.deadlines.lazy.filter { $0.end < now }.map(\.writer)))
+  }
+
   /// Removes the writes that need this version or a higher one, and returns their writers.
   mutating func takeWriters(needing version: Int) -> [Writer] {
     self.takeWriters(at: Set(self.needs.lazy.filter { $0.version >= version }.map(\.writer)))
@@ -29,6 +35,9 @@ extension Mailbox.WriteBatch {
     }
     kept.bounds = self.bounds.compactMap { bound in
       moved[bound.writer].map { ($0, bound.leadership) }
+    }
+    kept.deadlines = self.deadlines.compactMap { deadline in
+      moved[deadline.writer].map { ($0, deadline.end) }
     }
     kept.needs = self.needs.compactMap { need in moved[need.writer].map { ($0, need.version) } }
     self = kept

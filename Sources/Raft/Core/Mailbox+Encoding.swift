@@ -6,6 +6,8 @@ extension Mailbox {
     var writers: [Writer] = []
     /// The writers, by their index in `writers`, that are bound to one leadership.
     var bounds: [(writer: Int, leadership: LeaderID)] = []
+    /// The writers whose entries must not get their timestamp after some time.
+    var deadlines: [(writer: Int, end: Instant)] = []
     /// The writers whose commands need a version of the state machine that may not be in force.
     var needs: [(writer: Int, version: Int)] = []
     /// The peers at which writers wait for these writes.
@@ -23,6 +25,7 @@ extension Mailbox {
       self.ends.removeAll(keepingCapacity: true)
       self.writers.removeAll(keepingCapacity: true)
       self.bounds.removeAll(keepingCapacity: true)
+      self.deadlines.removeAll(keepingCapacity: true)
       (self.needs, self.forwarders) = ([], [])
       self.opened = nil
     }

@@ -232,6 +232,9 @@ final class Mailbox: Sendable {
         state.batch.writes.ends = envelopes.ends
       }
       if !entries.forwarders.isEmpty { state.batch.writes.forwarders += entries.forwarders }
+      if entries.deadline < .distantFuture {
+        state.batch.writes.deadlines.append((state.batch.writes.writers.count, entries.deadline))
+      }
       state.noteWriter(
         of: envelopes.count, form, token, entries.leadership, entries.version, opened)
       return form.isAwaited ? state.wakeForWriter() : state.wake()

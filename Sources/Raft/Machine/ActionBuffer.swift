@@ -94,6 +94,10 @@ package final class ActionBuffer: Sendable {
   private let reserveSize: Int
   /// Why such a command must not use an action; set before the node runs.
   package let obstacle = GuardedClosure<@Sendable (Action) -> String?>({ _ in nil })
+  /// Whether such a command is rolled back if it adds to a full queue of side effects.
+  @exclusivity(unchecked) package nonisolated(unsafe) var checksQueues = false
+  /// Returns whether actions add to such a queue; set before the node runs.
+  package let fillsQueue = GuardedClosure<@Sendable ([Action]) -> Bool>({ _ in false })
   /// Measures the operations of a state in memory; set before the node runs.
   @exclusivity(unchecked) package internal(set) nonisolated(unsafe) var callMeter: CallMeter?
   /// Whether the membership in force has operations undone that fail.
@@ -143,6 +147,11 @@ package final class ActionBuffer: Sendable {
     self.content.withLock { $0.actions }.contains {
       if case .request(_, let options) = $0 { options.completion != nil } else { false }
     }
+  }
+
+  /// Whether the command must be rolled back because of a full queue of side effects.
+  package var exceedsBacklog: Bool {
+    self.checksQueues && self.fillsQueue.current(self.content.withLock { $0.actions })
   }
 
   /// Takes the ``room`` for the command's timers and side effects; returns `false` if they do not fit.

@@ -92,6 +92,8 @@ package struct CommandFailure: Sendable {
     case resources
     /// The command has not run, since a migration of this build fails.
     case migration
+    /// The command adds to a queue of side effects that is full.
+    case backlog
   }
 
   package let cause: Cause

@@ -12,6 +12,11 @@ package struct Deadline: Sendable {
     Deadline(clock: self.clock, end: max(self.end, self.clock.now() + time))
   }
 
+  /// The deadline that is so much earlier.
+  package func shortened(by time: Duration) -> Deadline {
+    Deadline(clock: self.clock, end: self.end + (.zero - time))
+  }
+
   /// Waits before another attempt; `false`, at once, if the time is over or the task is cancelled.
   package func pause(for time: Duration) async -> Bool {
     guard !self.isOver, !Task.isCancelled else { return false }

@@ -57,13 +57,14 @@ extension RaftNode {
   /// Indexes continue as after an unsafe recovery. If the snapshot cannot be read, stored or
   /// decoded, the node stops with the error that `describe` returns, and its stores stay empty.
   package func bootstrap(
-    with members: [Member], restoring backup: any StoredSnapshot,
+    with members: [Member], restoring backup: any StoredSnapshot, holdsWork: Bool = false,
     describe: @escaping @Sendable (StorageError) -> StorageError
   ) async throws {
     let core = self.core
     // The form of the content depends on the versions.
     var terms = backup.meta.membership.membership?.terms ?? Membership.Terms()
     terms.largestPromise = self.configuration.engine.promise
+    terms.holdsRestoredWork = holdsWork
     // Reuses the cluster ID that an interrupted bootstrap stored; no other node knows it.
     // A client knows the restored cluster by the first half of the ID.
     terms.cluster =
@@ -84,6 +85,18 @@ extension RaftNode {
       core.send(RestoreRequest(snapshot: snapshot, describe: describe, reply: $0))
     }.get()
     self.triggers.startElection()
+  }
+}
+
+extension SnapshotMeta {
+  /// When a backup was restored as this snapshot; `nil` unless it is the first state of a restored cluster.
+  ///
+  /// A restore takes its index from the time, so every replica reads the same.
+  package var restoreTime: Timestamp? {
+    guard self.lastLogID.leader.term == 0, self.lastLogID.index > 0,
+      self.membership.logID == self.lastLogID
+    else { return nil }
+    return Timestamp(nanoseconds: min(self.lastLogID.index.rawValue, .max / 1000) * 1000)
   }
 }
 

@@ -8,6 +8,8 @@ package struct PreparedEntries: Sendable {
   package var leadership: LeaderID
   /// The peers at which writers wait for them, and which are therefore told of the commit at once.
   package var forwarders: [NodeID]
+  /// They are rejected if they have not got their timestamp by then.
+  package var deadline: Instant = .distantFuture
 
   package init(
     _ envelopes: EncodedEntries, version: Int, as leadership: LeaderID, forwarders: [NodeID] = []

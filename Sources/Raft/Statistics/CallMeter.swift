@@ -70,6 +70,13 @@ package final class CallMeter: Sendable {
     return Call(meter: self, name: name, start: start, slot: slot)
   }
 
+  /// Counts an attempt of a side effect that has just ended.
+  ///
+  /// An attempt delays no other call. So it is never reported as slow, and adds nothing to the time of its group.
+  package func note(attemptOf name: CallName, since start: Instant, hasFailed: Bool) {
+    self.monitor.add(name, since: start.nanoseconds, hasFailed: hasFailed)
+  }
+
   /// Records that the replica appends commands from this index on; only its core may call this.
   func noteProposal(at index: LogIndex) {
     guard index.rawValue < self.firstProposed.load(ordering: .relaxed) else { return }

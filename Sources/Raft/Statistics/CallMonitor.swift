@@ -167,6 +167,18 @@ package final class CallMonitor: Sendable {
     if isSlow { self.keep(slow: call, endingAt: now) }
   }
 
+  /// Adds a finished call to the figures of its name alone.
+  func add(_ name: CallName, since start: Int64, hasFailed: Bool) {
+    let now: Int64 = self.now
+    let figures = CallFigures(
+      name, count: 1, nanoseconds: now - start, hasFailed: hasFailed, isSlow: false)
+    let interval: Int64 = self.interval(at: now)
+    self.state.withLock { state in
+      state.makeTallies(through: name)
+      state.tallies[name.index].add(figures, in: interval)
+    }
+  }
+
   @inline(never)
   private func keep(slow call: CallSlots.Call, endingAt now: Int64) {
     let slow: SlowCall = self.state.withLock { state in

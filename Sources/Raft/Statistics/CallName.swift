@@ -3,12 +3,12 @@ import RaftConcurrency
 /// The name under which the calls of an operation or query are measured.
 ///
 /// It is an index into a process-wide table, so that a call finds its figures without hashing a
-/// string. Only the application's lists of operations and queries add to that table, so neither
+/// string. Only the application's operations, queries and cases of effects add to that table, so neither
 /// clients nor tenants can make it grow.
 package struct CallName: Hashable, Sendable {
-  /// Whether a call writes or reads; the raw values are used as labels of metrics.
+  /// Whether a call writes, reads or performs a side effect; the raw values are used as labels of metrics.
   package enum Kind: String, Sendable {
-    case operation, query
+    case operation, query, effect
   }
 
   private struct Entry: Hashable {

@@ -45,6 +45,9 @@ extension Action {
   /// The leading NUL character keeps it apart from the IDs that applications choose.
   static func timerID(ofEffect name: String) -> String { "\0" + name }
 
+  /// The queue of the side effect that the action asks for, if it has one.
+  var queue: String? { if case .request(_, let options) = self { options.queue } else { nil } }
+
   /// How much the action adds to the backlog of side effects; see ``ApplicationState/loadUnit``.
   var effectLoad: Int {
     switch self {

@@ -6,19 +6,39 @@ import RaftCoordination
 /// The state of admission control, which rejects commands while there are too many effects or
 /// timers.
 ///
-/// A state machine in memory cannot be rolled back, so a command must be rejected before it runs,
-/// when its actions are still unknown. The replica therefore remembers the names of the commands
-/// that added effects or timers while at least half of the limit was in use. At the limit it
-/// rejects commands with those names, and admits all others.
+/// A command in memory must be rejected before it enters the log, when its actions are still unknown.
+/// The replica therefore remembers the names of the commands that added effects or timers while at
+/// least half of the limit was in use. At the limit it rejects commands with those names, and admits
+/// all others.
+///
+/// One name can stand for many queues of effects, and a receiver that is down must stop only its own.
+/// So the backlog can grow to twice its limit, but a queue is *full* once it holds as much as is left
+/// of that. Between the two limits, a command's queues decide if they can be found out: on SQLite the
+/// leader rolls the command back, and in memory it is first tried on a copy (``ActionTrial``).
 ///
 /// Admission decides only what enters the log, never what an entry does. So replicas need not agree
 /// on it, and commands that are already in flight may exceed a limit.
 struct Admission: Sendable {
-  /// The names of the commands that requested side effects while the backlog was at least half
-  /// full.
+  /// What becomes of commands.
+  enum Verdict {
+    case admitted
+    case rejected(ClusterError)
+    /// They are rejected only if they add to a full queue.
+    case dependsOnQueues
+
+    var isAdmitted: Bool { if case .admitted = self { true } else { false } }
+  }
+
+  /// The names of the commands that added to a queue that was at least half full.
   var effectCommands: Set<String> = []
   /// The names of the commands that added timers while at least half of their limit was in use.
   var timerCommands: Set<String> = []
+  /// The names of the commands that added timers or effects while the host was short of memory for them.
+  var memoryCommands: Set<String> = []
+  /// The names of the commands that have passed a full backlog because of who wrote them.
+  ///
+  /// The writer is unknown when a command runs, so their queues never decide.
+  var exemptCommands: Set<String> = []
   /// How many more local commands may bypass a full backlog; 0 once `performEffects` was called.
   var startupAllowance: Int = 1000
 }
@@ -30,13 +50,22 @@ extension ApplicationService {
   /// How many more side effects fit into the backlog; zero or negative if it is full.
   var effectRoom: Int { max(self.limits.effectCountMax, 1) - self.read { $0.effectLoad } }
 
-  /// Remembers a command's name if it requests side effects that leave the backlog at least half
-  /// full.
+  /// Remembers a command's name if it adds to a queue that is at least half full, or to a host that is.
   func noteEffects(in actions: [Action], of name: () -> String?) {
-    let count: Int = actions.count { $0.effectLoad > 0 }
-    guard count > 0, 2 * (self.effectRoom - count) <= self.limits.effectCountMax, let name = name()
-    else { return }
-    self.admission.withLock { _ = $0.effectCommands.insert(name) }
+    let load: Int = actions.reduce(0) { $0 + $1.effectLoad }
+    guard load > 0 else { return }
+    let (fillsQueue, fillsHost): (Bool, Bool) = self.read { state in
+      let room: Int = self.queueRoom(in: state) - load
+      let fills: Bool = actions.contains { action in
+        action.effectLoad > 0 && 3 * (state.load(ofQueueOf: action) + load) >= room
+      }
+      return (fills, self.isShortOfMemory(2 * state.pendingMemory))
+    }
+    guard fillsQueue || fillsHost, let name = name() else { return }
+    self.admission.withLock { admission in
+      if fillsQueue { admission.effectCommands.insert(name) }
+      if fillsHost { admission.memoryCommands.insert(name) }
+    }
   }
 
   /// Returns whether commands with this name are held back while the backlog is full.
@@ -45,74 +74,130 @@ extension ApplicationService {
   }
 
   /// Forgets which commands request side effects; it is called once the backlog has shrunk.
-  func forgetWhatAsksForEffects() { self.admission.withLock { $0.effectCommands = [] } }
+  func forgetWhatAsksForEffects() {
+    self.admission.withLock { admission in
+      admission.effectCommands = []
+      admission.exemptCommands = []
+    }
+  }
 
-  /// Remembers a command's name if it increases the timers to at least half of their limit.
+  /// Remembers a command's name if it increases the timers to at least half of a limit.
   ///
   /// Call it before the actions are added to the state.
   func noteTimers(in actions: [Action], of name: () -> String?) {
     let load: Int = actions.reduce(0) { $0 + $1.timerLoad }
     guard load > 0 else { return }
-    let fills: Bool = self.read { state in
-      state.timerLoad + load >= self.limits.timerCountMax / 2 && state.timerGrowth(by: actions) > 0
+    let (fillsGroup, fillsHost): (Bool, Bool) = self.read { state in
+      let fillsGroup: Bool = state.timerLoad + load >= self.limits.timerCountMax / 2
+      let fillsHost: Bool = self.isShortOfMemory(2 * (state.pendingMemory + 1024 * load))
+      let grows: Bool = (fillsGroup || fillsHost) && state.timerGrowth(by: actions) > 0
+      return (grows && fillsGroup, grows && fillsHost)
     }
-    guard fills, let name = name() else { return }
-    self.admission.withLock { _ = $0.timerCommands.insert(name) }
+    guard fillsGroup || fillsHost, let name = name() else { return }
+    self.admission.withLock { admission in
+      if fillsGroup { admission.timerCommands.insert(name) }
+      if fillsHost { admission.memoryCommands.insert(name) }
+    }
   }
 
-  /// Returns the `overloaded` error for commands that must be rejected, or `nil` to admit them.
+  /// Decides whether commands may enter the log.
   ///
   /// - Parameters:
   ///   - areOfClient: Whether the commands come from another process, and so get no startup
   ///     allowance.
   ///   - names: Returns the names of the commands. It is called only when a limit is reached.
-  func rejection(areOfClient: Bool = false, of names: () -> [String]) -> ClusterError? {
-    let load: (effects: Int, timers: Int, unconfirmedBytes: Int) = self.read {
-      ($0.effectLoad, $0.timerLoad, $0.unconfirmed.byteCount)
+  func verdict(areOfClient: Bool = false, on names: () -> [String]) -> Admission.Verdict {
+    let load: (effects: Int, timers: Int, unconfirmedBytes: Int, memory: Int) = self.read {
+      ($0.effectLoad, $0.timerLoad, $0.unconfirmed.byteCount, $0.pendingMemory)
+    }
+    func rejected(_ reason: String) -> Admission.Verdict {
+      .rejected(ClusterError(.overloaded, reason))
     }
     if load.unconfirmedBytes > Self.unconfirmedBytesMax {
-      return ClusterError(
-        .overloaded, "the leader has not logged the last timers, events and effects")
+      return rejected("the leader has not logged the last timers, events and effects")
     }
-    if load.timers >= max(self.limits.timerCountMax, 1), self.setsTimers(names()) {
-      return ClusterError(
-        .overloaded,
+    if load.timers >= max(self.limits.timerCountMax, 1), self.knows(names(), as: \.timerCommands) {
+      return rejected(
         "the pending timers have reached their limit of \(self.limits.timerCountMax), and this "
           + "operation sets more: cancel some, or raise ServerOptions.timerCountMax")
     }
-    if load.effects >= max(self.limits.effectCountMax, 1),
-      !self.passesFullBacklog(names(), areOfClient: areOfClient)
+    if self.isShortOfMemory(load.memory), !Self.isInHandler.get(),
+      self.knows(names(), as: \.memoryCommands)
     {
-      return ClusterError(
-        .overloaded,
-        "the backlog of effects is full, and this operation asks for more: see pendingEffects(), and "
-          + "check that every server calls performEffects")
+      return rejected(
+        "the timers and effects of this group take their share of the host's memory, and this "
+          + "operation adds more: cancel some, or raise RaftHostOptions.memoryBytesMax")
     }
-    return nil
+    guard load.effects >= max(self.limits.effectCountMax, 1) else { return .admitted }
+    return self.verdict(
+      inFullBacklog: names(), areOfClient: areOfClient,
+      hasRoomForOthers: load.effects / 2 < max(self.limits.effectCountMax, 1))
   }
 
-  /// Returns whether any of these commands is known to add timers.
-  private func setsTimers(_ names: [String]) -> Bool {
-    self.admission.withLock { !$0.timerCommands.isDisjoint(with: names) }
+  /// Returns whether any of the actions adds to a queue that is full.
+  func addsToFullQueue(_ actions: [Action]) -> Bool {
+    self.read { state in
+      let room: Int = self.queueRoom(in: state)
+      return actions.contains { $0.effectLoad > 0 && state.load(ofQueueOf: $0) >= room }
+    }
   }
 
-  /// Returns whether these commands are admitted although the backlog of side effects is full.
+  /// Returns whether a command that only the leader runs is rolled back if it adds to a full queue.
+  func checksQueues(of name: () -> String) -> Bool {
+    self.effectRoom <= 0 && !self.knows([name()], as: \.exemptCommands)
+  }
+
+  /// What is left of twice the limit of the backlog; a queue with that load is full.
+  private func queueRoom(in state: ApplicationState) -> Int {
+    2 * self.limits.backlogMax - state.pending.unfinished.total - state.unconfirmed.effectLoad
+  }
+
+  /// Returns whether a group with so many bytes of timers and effects has its share of the host's memory.
+  private func isShortOfMemory(_ byteCount: Int) -> Bool {
+    self.limits.pendingBudget.map { byteCount >= 2 * $0.free } ?? false
+  }
+
+  private func knows(_ names: [String], as kind: (Admission) -> Set<String>) -> Bool {
+    self.admission.withLock { !kind($0).isDisjoint(with: names) }
+  }
+
+  /// Decides on commands while the backlog of side effects is full.
   ///
-  /// Commands that are not known to request effects are admitted. So are the writes of effect
+  /// Commands that are not known to add to a long queue are admitted. So are the writes of effect
   /// handlers, and a limited number of writes that a program makes before it starts its handler,
   /// such as migrations. Without those, the backlog could never shrink.
-  private func passesFullBacklog(_ names: [String], areOfClient: Bool) -> Bool {
-    guard !Self.isInHandler.get() else { return true }
+  private func verdict(inFullBacklog names: [String], areOfClient: Bool, hasRoomForOthers: Bool)
+    -> Admission.Verdict
+  {
+    let isOfHandler: Bool = Self.isInHandler.get()
     return self.admission.withLock { admission in
-      guard !admission.effectCommands.isDisjoint(with: names) else { return true }
-      guard !areOfClient, admission.startupAllowance >= names.count else { return false }
-      admission.startupAllowance -= names.count
-      return true
+      let isSuspect: Bool = !admission.effectCommands.isDisjoint(with: names)
+      let isEarly: Bool = !areOfClient && admission.startupAllowance >= names.count
+      if isOfHandler || isEarly {
+        if isSuspect, !isOfHandler { admission.startupAllowance -= names.count }
+        admission.exemptCommands.formUnion(names)
+        return .admitted
+      }
+      guard isSuspect else { return .admitted }
+      let isExempt: Bool = self.canRollBack && !admission.exemptCommands.isDisjoint(with: names)
+      return hasRoomForOthers && !isExempt ? .dependsOnQueues : .rejected(.fullBacklog)
     }
   }
 }
 
+extension ClusterError {
+  static let fullBacklog = ClusterError(
+    .overloaded,
+    "the backlog of effects is full, and this operation asks for more: see pendingEffects(), retry or "
+      + "remove those that are given up, and check that every server calls performEffects")
+}
+
 extension ApplicationState {
+  /// Returns the load of the queue to which an action adds, with the unconfirmed effects of that queue.
+  fileprivate func load(ofQueueOf action: Action) -> Int {
+    self.pending.unfinished[action.queue] + self.unconfirmed.effectLoads[action.queue]
+  }
+
   /// Returns by how much the actions would raise ``timerLoad``; negative if they would lower it.
   fileprivate func timerGrowth(by actions: [Action]) -> Int {
     var growth: Int = 0

@@ -1,3 +1,5 @@
+package import RaftConcurrency
+
 /// The limits of the timers, events and side effects of one replica; replicas need not agree on them.
 package struct ApplicationLimits: Sendable {
   package var eventBytesMax: Int = 4 << 20
@@ -7,6 +9,8 @@ package struct ApplicationLimits: Sendable {
   package var attemptGrace: Duration = .seconds(9)
   /// Limits the events of all groups of a host; `nil` on a server.
   package var eventBudget: EventBudget?
+  /// Limits the memory of the timers and side effects of all groups of a host; `nil` on a server.
+  package var pendingBudget: Budget?
   /// Limits how often all subscribers of a server or host are woken; `nil` if they never pause.
   package var subscriberShare: SharedTime?
   /// Limits the log lines of all replicas of a server or host; `nil` if each failure is logged.

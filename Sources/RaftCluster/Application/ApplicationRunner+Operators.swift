@@ -29,7 +29,7 @@ extension SideEffect {
 package struct TimerList: Hashable, Sendable, Codable {
   package struct Timer: Hashable, Sendable, Codable {
     /// The timer's stamp as text, prefixed with its group if the list covers several groups.
-    package let id: String
+    package fileprivate(set) var id: String
     /// The application's ID for the timer, truncated to 256 Unicode scalars.
     package let name: String?
     package let due: Timestamp
@@ -43,11 +43,11 @@ package struct TimerList: Hashable, Sendable, Codable {
     package var interval: UInt64?
   }
 
-  package let timers: [Timer]
+  package private(set) var timers: [Timer]
   /// The number of all pending timers, including those that are not listed.
-  package let count: Int
+  package private(set) var count: Int
   /// The number of pending timers that have failed; `nil` in a response from release 0.5.0.
-  package let failingCount: Int?
+  package private(set) var failingCount: Int?
 
   /// Lists the `limit` earliest timers of these replicas.
   package init(of applications: [ApplicationService], limit: Int) {
@@ -71,6 +71,17 @@ package struct TimerList: Hashable, Sendable, Codable {
         failureCount: timer.failure?.count, lastFailure: timer.failure?.reason,
         interval: timer.interval)
     }
+  }
+
+  /// Merges in the list of one group, whose name then prefixes the IDs of its timers.
+  package mutating func merge(_ other: TimerList, of group: String, limit: Int) {
+    self.count += other.count
+    self.failingCount = (self.failingCount ?? 0) + (other.failingCount ?? 0)
+    for var timer in other.timers {
+      timer.id = "\(group)/\(timer.id)"
+      self.timers.append(timer)
+    }
+    self.timers = Array(self.timers.sorted { ($0.due, $0.id) < ($1.due, $1.id) }.prefix(limit))
   }
 }
 
@@ -170,7 +181,7 @@ extension ApplicationRunner {
     let deadline = self.node.clock.deadline(in: limit)
     let application = try await self.current(within: limit)
     let due = application.read { state in
-      let stamp = Stamp(text: id[...])
+      let stamp = application.stamp(ofEffect: id) ?? Stamp(text: id[...])
       return stamp.flatMap { state.timers[$0] == nil ? nil : $0 } ?? state.timersByID[Text(id)]
         ?? stamp.flatMap(state.currentStamp(of:))
     }
@@ -215,7 +226,7 @@ extension ApplicationRunner {
   }
 
   /// Writes an operator's entry through the leader, and returns whether it had any effect.
-  private func write(
+  func write(
     _ entry: ApplicationEntry, of application: ApplicationService, until deadline: Deadline
   ) async throws(ClusterError) -> Bool {
     try self.requireApplicationEntries(in: application)

@@ -40,6 +40,7 @@ extension ApplicationRunner {
     }
     defer { _ = application.setPerforming(false) }
     let clock = self.node.clock
+    let meter: CallMeter? = self.node.callMeter
     let draining = Promise<Void>()
     let ended = Promise<Void>()
     let handler = EffectHandler(
@@ -47,9 +48,18 @@ extension ApplicationRunner {
       returnsValues: returnsValues
     ) { bytes, id, attempt in
       let effect = try bytes.decoded(as: Effect.self)
-      return try await ApplicationService.isInHandler.withValue(true) {
+      let start: Instant = clock.now()
+      var hasFailed: Bool = true
+      defer {
+        meter?.note(attemptOf: CallName(ofEffect: effect), since: start, hasFailed: hasFailed)
+      }
+      let value: (any Encodable & Sendable)? = try await ApplicationService.isInHandler.withValue(
+        true
+      ) {
         try await handler(effect, id, attempt)
       }
+      hasFailed = false
+      return value
     }
     let task = Task(executorPreference: clock.taskExecutor) {
       await self.node.whileLeading { leadership in
@@ -148,7 +158,9 @@ extension ApplicationRunner {
           isConfirmed = true
           confirmedUntil = clock.now() + self.node.configuration.heartbeatInterval
         }
-        if isConfirmed, plan.hasDoomed { self.dismiss(in: attempts, of: application) }
+        if isConfirmed, plan.hasDoomed {
+          attempts.withLock { attempts in application.read { attempts.dismiss(in: $0) } }
+        }
         guard !due.isEmpty else { continue }
         let (admitted, withdrawn): (Set<Stamp>, Set<Stamp>) =
           isConfirmed ? await self.admit(due, of: application, as: leadership) : ([], [])
@@ -210,7 +222,9 @@ extension ApplicationRunner {
           ? drain ?? Drain(at: now, grace: application.limits.attemptGrace) : nil
         let closed: Set<Attempts.Key>? =
           demand == nil ? [] : drain?.closedQueues(beside: attempts.begun.values, at: now)
-        if let closed, !isStopping { plan.due = attempts.begin(in: state, except: closed) }
+        if let closed, !isStopping, !state.holds.holdsAllEffects {
+          plan.due = attempts.begin(in: state, except: closed)
+        }
         // Poll while the gate is closed: nothing signals that it opens, or that an attempt has
         // become long.
         if demand != nil { plan.next = now + .milliseconds(250) }
@@ -220,22 +234,6 @@ extension ApplicationRunner {
     plan.next.lower(to: attempts.next)
     plan.hasDoomed = attempts.hasDoomed
     return plan
-  }
-
-  /// Queues the reports that end side effects without an attempt, and logs the effects that are
-  /// dropped.
-  private func dismiss(in attempts: Guarded<Attempts>, of application: ApplicationService) {
-    let reports: [EffectReport] = attempts.withLock { attempts in
-      application.read { attempts.dismiss(in: $0) }
-    }
-    // The state treats a removal as a success and does not log it as a loss, so log it here.
-    for report in reports where report.failure == nil {
-      let queue: String? = application.read { $0.effects[report.effect]?.options?.queue }
-      application.log(
-        EffectLosses(
-          last: report.effect, queue: queue, failure: EffectReport.fullQueue, count: 1,
-          droppedCount: 1))
-    }
   }
 
   /// Waits as ``wait(for:until:)`` does, but under a test's clock in a separate task.
@@ -280,16 +278,16 @@ extension ApplicationRunner {
   ///
   /// - Returns: `admitted` has the effects that have not changed since they were planned, and whose
   ///   start is logged if the cluster logs starts. `withdrawn` has those whose start was logged but
-  ///   must be undone, because a cancellation came in between.
+  ///   must be undone, because a cancellation or a pause came in between.
   private func admit(
     _ due: [Attempts.Attempt], of application: ApplicationService, as leadership: LeaderID
   ) async -> (admitted: Set<Stamp>, withdrawn: Set<Stamp>) {
     func unchanged(isBegun: Bool) -> [Attempts.Attempt] {
       application.read { state in
         due.filter { attempt in
-          guard let effect = state.effects[attempt.stamp], effect.phase == .tried else {
-            return false
-          }
+          guard let effect = state.effects[attempt.stamp], effect.phase == .tried,
+            !state.holds.includes(effect)
+          else { return false }
           return effect.failures == attempt.effect.failures && !state.unconfirmed.cancels(effect)
             && effect.isBegun == (isBegun || attempt.effect.isBegun)
         }

@@ -23,6 +23,9 @@ extension ApplicationService {
     }
   }
 
+  /// What keeps side effects or timers from being carried out; `nil` if nothing does.
+  package var holds: HoldSummary? { self.read { HoldSummary($0.holds) } }
+
   /// The numbers of timers and side effects that there will be once all actions are confirmed.
   package var eventualCounts: (timers: Int, effects: Int) {
     var state = self.read { $0 }

@@ -31,6 +31,8 @@ package final class ApplicationService: Sendable {
     var signals: [Promise<Void>?] = Waiter.allCases.map { _ in nil }
     /// This node's leadership; `nil` if it does not lead, or the service is closed.
     var leadership: LeaderID?
+    /// The leadership whose entries are being applied.
+    var reached: LeaderID?
     /// The task that confirms actions and fires timers; only a leader with such work has one.
     var timerTask: Task<Void, Never>?
     /// Whether a call of `performEffects` is running for this replica.
@@ -95,8 +97,10 @@ package final class ApplicationService: Sendable {
   let currentVersion = Atomic(Int.max)
   /// The size of the replicated state, which the node's core can read without taking the lock.
   let byteCount = Atomic(0)
+  /// Whether ``ApplicationState/hasKeptExtraDeadLetter`` was set since ``takeNeedForNotice()``.
+  private let needsNotice = Atomic(false)
   /// Whether the state machine can roll a command back, because the leader evaluates it first.
-  private let canRollBack: Bool
+  let canRollBack: Bool
   /// Records the application's first programming error, such as nondeterministic actions.
   let mistakes: ApplicationMistakes
   private let state = Guarded(State())
@@ -115,10 +119,12 @@ package final class ApplicationService: Sendable {
     self.attemptGate = AttemptGate(
       clock: node.clock, electionTimeout: node.configuration.electionTimeoutMax)
     self.state.withLock { $0.replicated.pending.backlogMax = limits.backlogMax }
+    self.buffer.fillsQueue.replace { [weak self] in self?.addsToFullQueue($0) ?? false }
     if let budgetNumber { limits.eventBudget?.add(self, as: budgetNumber) }
   }
 
   deinit {
+    self.limits.pendingBudget?.add(-self.read(\.pendingMemory))
     guard let budgetNumber else { return }
     self.limits.eventBudget?.remove(budgetNumber, releasing: self.read { $0.events.byteCount })
   }
@@ -180,11 +186,13 @@ package final class ApplicationService: Sendable {
 
   // MARK: Changes
 
-  /// Changes the state under the lock, and updates ``byteCount`` and the host's ``EventBudget``.
+  /// Changes the state under the lock, and updates ``byteCount`` and the budgets of the host.
   private func measuring<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
     self.state.withLock { state in
       let eventBytes: Int = state.replicated.events.byteCount
+      let memory: Int = state.replicated.pendingMemory
       let value: Value = body(&state)
+      self.limits.pendingBudget?.add(state.replicated.pendingMemory - memory)
       self.byteCount.store(state.replicated.byteCount, ordering: .relaxed)
       self.limits.eventBudget?.count(state.replicated.events.byteCount - eventBytes)
       return value
@@ -221,7 +229,7 @@ package final class ApplicationService: Sendable {
 
   /// Changes the replicated state, and wakes the waiters that the change concerns.
   ///
-  /// On the leader, it also logs the side effects that the change has given up.
+  /// On the leader, it also logs the side effects that the change has given up, unless it replays old entries.
   ///
   /// - Parameter due: The earliest due time of the timers that a change entry sets, if any.
   private func changeReplicated(
@@ -237,13 +245,17 @@ package final class ApplicationService: Sendable {
       let load = state.replicated.effectLoad
       let timerCount = state.replicated.timers.count
       let eventBytes: Int = state.replicated.events.byteCount
+      state.replicated.keepsAllDeadLetters = self.buffer.undoesFailures
       body(&state.replicated)
+      if exchange(&state.replicated.hasKeptExtraDeadLetter, with: false) {
+        self.needsNotice.store(true, ordering: .relaxed)
+      }
       state.newEventBytes += state.replicated.events.byteCount - eventBytes
       let hasLongBatch: Bool = state.newEventBytes >= self.longBatchBytes
       if hasLongBatch { state.newEventBytes = 0 }
       let after = state.replicated.progress
       losses = state.replicated.pending.losses.take().flatMap {
-        state.leadership == nil ? nil : $0
+        state.leadership != nil && state.leadership == state.reached ? $0 : nil
       }
       let hasRoomAgain =
         state.replicated.effectLoad < self.limits.effectCountMax
@@ -310,9 +322,27 @@ package final class ApplicationService: Sendable {
     case .success(let effect, let value):
       return self.apply(EffectReport(effect, value: value), at: time)
     case .unattempted(let due): return self.state.withLock { $0.replicated.noteUnattempted(due) }
+    case .pause(let queue): self.changeHolds { $0.pause(queue) }
+    case .resume(let queue): self.changeHolds { $0.resume(queue) }
     }
     return true
   }
+
+  private func changeHolds(_ body: (inout Holds) -> Void) {
+    self.change { state in
+      body(&state.replicated.holds)
+      return [.timerTask, .effectTask]
+    }
+  }
+
+  /// Returns whether an entry since the last call has had another result than under release 0.7.0.
+  func takeNeedForNotice() -> Bool {
+    self.needsNotice.load(ordering: .relaxed)
+      && self.needsNotice.exchange(false, ordering: .relaxed)
+  }
+
+  /// Notes that the following entries are those of this leadership.
+  func reach(_ leadership: LeaderID) { self.state.withLock { $0.reached = leadership } }
 
   /// Applies a confirmation, and reports if this replica's own run requested different actions.
   private func apply(_ confirmation: Confirmation) throws(ClusterError) {
@@ -422,6 +452,10 @@ package final class ApplicationService: Sendable {
     }
     self.noteConfirming(replicated.confirmed != nil)
     self.mistakes.reportUndecodable(replicated.pendingActions)
+    guard replicated.holds.isAfterRestore else { return }
+    let remedy: String =
+      "compare the state with the outside world, then run 'raftctl effects resume'"
+    self.log(.warning, "effects and timers are held since a restore", ["remedy": remedy])
   }
 
   /// Records this node's leadership, or `nil` if it does not lead.

@@ -18,6 +18,7 @@ private enum ActionTag: UInt8 {
 private enum EntryTag: UInt8 {
   case confirmation = 1
   case attempt, interruption, removal, retry, part, lastPart, failure, success, unattempted
+  case pause, resume
 }
 
 /// Flags for the optional parts of an encoded ``Cause``; without `actions`, their hash follows.
@@ -225,6 +226,12 @@ extension PayloadWriter {
       self.write(.success, stamp)
       self.write(counted: value)
     case .unattempted(let stamp): self.write(.unattempted, stamp)
+    case .pause(let queue):
+      self.write(EntryTag.pause.rawValue)
+      self.write(optional: queue)
+    case .resume(let queue):
+      self.write(EntryTag.resume.rawValue)
+      self.write(optional: queue)
     }
   }
 
@@ -274,6 +281,8 @@ extension PayloadReader {
         .init(attempt: self.read(), pause: self.read(), givesUp: self.readFlag()))
     case .success: return try .success(self.readStamp(), self.readCounted())
     case .unattempted: return .unattempted(try self.readStamp())
+    case .pause: return .pause(queue: try self.readOptionalText())
+    case .resume: return .resume(queue: try self.readOptionalText())
     case .part, .lastPart:
       return .part(
         try ConfirmationPart(

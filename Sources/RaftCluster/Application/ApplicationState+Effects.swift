@@ -92,13 +92,6 @@ extension ApplicationState {
     guard effect.phase == .tried, effect.standing.contains(.excess),
       self.pending.isOverShare(queueOf: effect)
     else { return nil }
-    // Given-up effects are limited only by count, so they could take the memory that the queue is
-    // denied. Beyond 64 MiB, remove the effect instead of giving it up.
-    if effect.options?.completion == nil, self.pending.givenUpByteCount > 64 << 20,
-      !self.pending.wouldKeep(effect)
-    {
-      return EffectReport(stamp, failure: nil)
-    }
     let verdict = EffectReport.Verdict(attempt: 0, pause: 0, givesUp: true)
     return EffectReport(stamp, failure: EffectReport.fullQueue, verdict: verdict)
   }
@@ -164,7 +157,7 @@ extension ApplicationState {
   /// Ends a side effect, and schedules its completion if it has one.
   ///
   /// An effect without a completion is removed, unless it is given up. It then stays for an
-  /// operator, and may displace the oldest given-up effect.
+  /// operator, as a dead letter.
   private mutating func end(
     _ effect: SideEffect, as stamp: Stamp, _ ending: Ending, at time: Timestamp
   ) {
@@ -183,12 +176,15 @@ extension ApplicationState {
       effect.lastFailure = failure
       outcome = EffectOutcome(attemptCount: Int(effect.failures), failure: failure)
       outcome.isKept = self.pending.wouldKeep(effect)
-      let former: EffectLosses? = self.pending.losses
-      self.pending.losses = EffectLosses(
-        last: stamp, queue: effect.options?.queue, failure: failure,
-        count: (former?.count ?? 0) + 1, droppedCount: former?.droppedCount ?? 0)
-      if effect.options?.keepsGivenUp == true, !outcome.isKept, effect.options?.completion != nil {
-        self.pending.losses?.droppedCount += 1
+      let needsOperator: Bool =
+        effect.options?.completion == nil || effect.options?.keepsGivenUp == true
+      if needsOperator {
+        let former: EffectLosses? = self.pending.losses
+        let isDropped: Bool = !outcome.isKept && effect.options?.completion != nil
+        self.pending.losses = EffectLosses(
+          last: stamp, queue: effect.options?.queue, failure: failure,
+          count: (former?.count ?? 0) + 1,
+          droppedCount: (former?.droppedCount ?? 0) + (isDropped ? 1 : 0))
       }
     }
     effect.options?.keepsGivenUp = outcome.isKept
@@ -197,9 +193,13 @@ extension ApplicationState {
     }
     effect.phase = .givenUp
     self.pending[stamp] = outcome.status == .givenUp ? effect : nil
-    if self.pending.givenUp.count > PendingEffects.givenUpMax,
+    guard outcome.status == .givenUp || !self.keepsAllDeadLetters,
+      self.pending.givenUp.count > PendingEffects.formerGivenUpMax,
       let oldest = self.pending.givenUp.first
-    {
+    else { return }
+    if self.keepsAllDeadLetters {
+      self.hasKeptExtraDeadLetter = true
+    } else {
       self.pending[oldest.value] = nil
       self.pending.losses?.droppedCount += 1
     }

@@ -1,5 +1,6 @@
 import Raft
 import RaftCollections
+import RaftCoordination
 
 // Writes the state to snapshots and reads it back; FORMATS.md describes the layout.
 //
@@ -25,6 +26,7 @@ extension EffectOutcome.Status {
 extension ApplicationState {
   /// The lowest version of the ``ServiceState`` format that can hold this state.
   var version: ServiceState.Version {
+    guard self.holds.isEmpty else { return .holds }
     var version: ServiceState.Version = self.baseVersion
     for (_, timer) in self.timers where timer.role != nil {
       version = max(version, timer.outcome?.hasDetails == true ? .effectOutcomes : .effectOptions)
@@ -76,6 +78,17 @@ extension ApplicationState {
       }
     }
     if version >= .effectOutcomes { try await self.readOutcomes(from: reader) }
+    if version >= .holds { try await self.readHolds(from: reader) }
+  }
+
+  /// Reads the section that ``writeHolds(to:)`` wrote.
+  private mutating func readHolds(from reader: PiecewiseReader) async throws {
+    var flags = PayloadReader(try await reader.read(2))
+    self.holds.pausesAll = try flags.readFlag()
+    self.holds.isAfterRestore = try flags.readFlag()
+    while var piece = try await reader.nextPiece() {
+      while !piece.isAtEnd { self.holds.pause(try piece.read(String.self)) }
+    }
   }
 
   /// Reads the sections that ``writeOutcomes(to:)`` wrote.
@@ -177,6 +190,16 @@ extension ApplicationState {
       if let options = effect.value.options { writer.write(options) }
     }
     if version >= .effectOutcomes { try await self.writeOutcomes(to: sink) }
+    if version >= .holds { try await self.writeHolds(to: sink) }
+  }
+
+  /// Writes the holds, which release 0.7.0 cannot read.
+  private func writeHolds(to sink: SnapshotSink) async throws {
+    try await sink.write { writer in
+      writer.write(flag: self.holds.pausesAll)
+      writer.write(flag: self.holds.isAfterRestore)
+    }
+    try await sink.write(piecesOf: self.holds.queues.keys) { $0.write($1.string) }
   }
 
   /// Writes the details of outcomes and of kept effects, which release 0.6.0 cannot read.

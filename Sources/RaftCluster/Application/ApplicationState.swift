@@ -112,6 +112,12 @@ package struct ApplicationState: Sendable {
   private var confirmedTimerLoad: Int = 0
   /// The side effects that have not been removed yet.
   var pending = PendingEffects()
+  /// What keeps side effects and timers from being carried out.
+  var holds = Holds()
+  /// Whether the rule in force keeps every dead letter; it comes from the membership.
+  var keepsAllDeadLetters: Bool = false
+  /// Whether a dead letter was kept that release 0.7.0 drops, since this was last reset.
+  var hasKeptExtraDeadLetter: Bool = false
   /// The most recent events.
   var events = EventBuffer()
   /// The last log index that a ``Confirmation`` covers.
@@ -164,10 +170,15 @@ package struct ApplicationState: Sendable {
   /// Effects that have not been attempted yet come first.
   var attempts: SortedMap<Stamp, Stamp> { self.pending.attempts }
 
-  /// The size of the backlog of side effects, including unconfirmed ones.
+  /// The approximate memory of the timers and side effects, with their indexes.
+  var pendingMemory: Int { self.pendingByteCount + 256 * (self.timers.count + self.effects.count) }
+
+  /// The size of the backlog of side effects, including unconfirmed ones and dead letters.
   ///
   /// The unit is one small effect without a queue, as for ``ApplicationLimits/effectCountMax``.
-  var effectLoad: Int { (self.pending.backlog.total + self.unconfirmed.effectLoad) / Self.loadUnit }
+  var effectLoad: Int {
+    (self.pending.unfinished.total + self.unconfirmed.effectLoad) / Self.loadUnit
+  }
 
   /// How much the pending timers, including unconfirmed ones, count towards their limit.
   ///

@@ -114,7 +114,7 @@ struct Attempts: Sendable {
   private var extraTurns = Deque<Key>()
   /// The queues with a suspect that waits for the running suspect to end.
   private var suspended: [Key] = []
-  /// The queues that a ``Drain`` has held back; they get another turn at the next `begin`.
+  /// The queues that a ``Drain`` or a pause has held back; they get another turn at the next `begin`.
   private var held: [Key] = []
   /// The time of the last update.
   private var now: Timestamp = .epoch
@@ -256,7 +256,7 @@ struct Attempts: Sendable {
       let isEmpty = queue.effectCount + queue.holdCount == 0
       self.queues[key] = isEmpty && !queue.hasTurn && !queue.hasExtraTurn ? nil : queue
       guard let (stamp, effect) = self.head(of: key, queue, in: state) else { continue }
-      guard !closed.contains(key) else {
+      guard !closed.contains(key), !state.holds.includes(effect) else {
         self.held.append(key)
         continue
       }
@@ -342,20 +342,17 @@ struct Attempts: Sendable {
   /// Whether some effects wait for ``dismiss(in:)``.
   var hasDoomed: Bool { !self.doomed.isEmpty }
 
-  /// Queues and returns the reports for the effects that must end without an attempt.
+  /// Queues the reports for the effects that must end without an attempt.
   ///
   /// Call it only with a state that includes all entries of earlier leaders.
-  mutating func dismiss(in state: ApplicationState) -> [EffectReport] {
-    var reports: [EffectReport] = []
+  mutating func dismiss(in state: ApplicationState) {
     for stamp in exchange(&self.doomed, with: []) {
       if let report = state.dismissal(of: stamp) {
-        reports.append(report)
+        self.reports.append(report)
       } else {
         self.finish(stamp)
       }
     }
-    self.reports += reports
-    return reports
   }
 
   /// Removes and returns the next batch of reports; it is empty while another batch is being

@@ -43,6 +43,11 @@ extension AnyOperation: ListedCommand {
 }
 
 extension CallName {
+  /// The name under which the attempts of a side effect are measured: its case, or else its type.
+  init(ofEffect effect: Any) {
+    self.init(.effect, listedAs: commandName(of: effect))
+  }
+
   /// Returns a function that gives the metrics name of each command of this type.
   ///
   /// Store the result, because finding it takes slow dynamic casts.

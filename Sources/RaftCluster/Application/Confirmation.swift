@@ -154,13 +154,19 @@ package indirect enum ApplicationEntry: Hashable, Sendable {
   case success(Stamp, [UInt8])
   /// This timer completes a cancelled side effect that had no attempt; release 0.6.0 cannot read it.
   case unattempted(Stamp)
+  /// An operator pauses the side effects of a queue, or all; release 0.7.0 cannot read it, nor the next.
+  case pause(queue: String?)
+  /// An operator ends the pause of a queue, or all ``Holds``.
+  case resume(queue: String?)
 
   /// Whether it puts the actions of commands into effect.
   var confirmsActions: Bool {
     switch self {
     case .confirmation(let confirmation): confirmation.causes.contains { $0.actions != [] }
     case .part(let part): part.isLast
-    case .attempt, .interruption, .removal, .retry, .failure, .success, .unattempted: false
+    case .attempt, .interruption, .removal, .retry, .failure, .success, .unattempted, .pause,
+      .resume:
+      false
     }
   }
 }

@@ -60,6 +60,8 @@ package struct EffectList: Hashable, Sendable, Codable {
   package var failingCount: Int = 0
   /// How many of the selected effects are given up; `nil` in a response from release 0.6.0.
   package var givenUpCount: Int?
+  /// What is held; `nil` if nothing is, and in a list of several groups.
+  package var holds: HoldSummary?
 
   /// Counts the selected effects of these replicas, and lists at most `limit` of them.
   ///
@@ -101,6 +103,7 @@ package struct EffectList: Hashable, Sendable, Codable {
     trim()
     self.givenUpCount = givenUpCount
     self.queues = longest
+    self.holds = applications.count == 1 ? applications[0].holds : nil
     self.effects = first.map { source, stamp, effect in
       Effect(
         id: applications[source].id(of: stamp),
@@ -137,7 +140,7 @@ package struct EffectList: Hashable, Sendable, Codable {
   }
 
   /// Truncates a name to ``nameBytesMax``, at the boundary of a Unicode scalar.
-  private static func shortened(_ name: String) -> String {
+  static func shortened(_ name: String) -> String {
     guard name.utf8.count > Self.nameBytesMax else { return name }
     var room: Int = Self.nameBytesMax
     let scalars = name.unicodeScalars.prefix { scalar in

@@ -1,6 +1,8 @@
 import Raft
 
 /// A summary of the side effects that one change of the state has given up, for the log output.
+///
+/// An effect whose completion handles the failure needs no operator, and is left out.
 struct EffectLosses: Sendable {
   /// The last effect that was given up, to which `queue` and `failure` also refer.
   let last: Stamp

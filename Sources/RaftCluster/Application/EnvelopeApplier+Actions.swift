@@ -56,9 +56,7 @@ extension EnvelopeApplier {
       let time = context.timestamp + .seconds(10)
       application.buffer.add(.schedule(timer.command, at: time, id: timer.id))
     }
-    if application.buffer.hasUndone, !self.awaitsUndoNotice {
-      self.awaitsUndoNotice = self.logUndoNotice()
-    }
+    if application.buffer.hasUndone { self.requestUndoNotice() }
     let actions = application.takeActions(at: context, of: timer?.name, operation: name)
     if timer == nil { application.noteTimers(in: actions, of: name) }
     if !actions.isEmpty || timer != nil {
@@ -73,6 +71,11 @@ extension EnvelopeApplier {
     // so that a later build cannot add actions when it replays the command.
     if !exchange(&self.hasUnrecordedCommand, with: true) { application.wake(.timerTask) }
     application.noteEffects(in: actions, of: name)
+  }
+
+  /// Has a leader append the entry at which release 0.7.0 pauses, unless one follows the present entry anyway.
+  func requestUndoNotice() {
+    if !self.awaitsUndoNotice { self.awaitsUndoNotice = self.logUndoNotice() }
   }
 
   /// Restores from the journal the actions of a command that was applied before the restart.

@@ -129,7 +129,8 @@ package struct GivenUpPass: Hashable, Sendable, Codable {
     toRetrying effect: SideEffect, in state: ApplicationState, backlogMax: Int
   ) -> Obstacle? {
     func isNearlyFull(_ count: Int, of limit: Int) -> Bool { count >= max(limit / 4 * 3, 1) }
-    if isNearlyFull(state.effectLoad, of: backlogMax) { return .backlog }
+    let tried: Int = state.pending.backlog.total + state.unconfirmed.effectLoad
+    if isNearlyFull(tried / ApplicationState.loadUnit, of: backlogMax) { return .backlog }
     guard let options = effect.options, let queue = options.queue, options.capacity < .max,
       isNearlyFull(state.pending.queues[Text(queue)] ?? 0, of: Int(options.capacity))
         || state.pending.backlog.exceedsShare(queue, of: state.pending.backlogMax / 4 * 3)

@@ -8,10 +8,10 @@ import RaftCoordination
 /// Scheduling, admission and status must not scan all effects. So every change that affects an
 /// index or a total goes through the subscript, which keeps them consistent with ``effects``.
 struct PendingEffects: Sendable {
-  /// How many given-up effects are retained before the oldest is dropped.
+  /// How many given-up effects the entries of release 0.7.0 retain before the oldest is dropped.
   ///
   /// Effects whose retry policy keeps them do not count.
-  static let givenUpMax = 1000
+  static let formerGivenUpMax = 1000
   /// The limit for the total ``SideEffect/keptLoad`` of the effects that their retry policy keeps.
   ///
   /// It affects what entries do, so it must be equal on all replicas.
@@ -30,6 +30,8 @@ struct PendingEffects: Sendable {
   private(set) var queues = SortedMap<Text, Int>()
   /// The load of the effects that are still being tried, by queue.
   private(set) var backlog = QueueLoads()
+  /// The same with the effects in ``givenUp``, which no other limit bounds.
+  private(set) var unfinished = QueueLoads()
   /// The load of the ended effects that their retry policy keeps, by queue.
   private(set) var kept = QueueLoads()
   /// The number of ended effects that their retry policy keeps.
@@ -39,8 +41,6 @@ struct PendingEffects: Sendable {
   // The following properties are not replicated.
   /// The approximate size of all effects, in bytes.
   private(set) var byteCount = 0
-  /// The approximate size of the effects in ``givenUp``, in bytes.
-  private(set) var givenUpByteCount: Int = 0
   /// Counts the changes through the subscript, so that a caller can detect that there were any.
   private(set) var changeCount = 0
   /// The load at which this replica considers the ``backlog`` full.
@@ -117,6 +117,7 @@ struct PendingEffects: Sendable {
     let value: Stamp? = isAdded ? stamp : nil
     let sign: Int = isAdded ? 1 : -1
     self.byteCount += sign * effect.byteCount
+    let load: Int = sign * ApplicationState.load(of: effect.bytes, effect.options)
     self.byOrder[effect.order] = value
     if let name = effect.options?.name { self.byName[Text(name)] = value }
     if effect.isKept {
@@ -124,13 +125,13 @@ struct PendingEffects: Sendable {
       self.keptCount += sign
     } else if effect.phase == .givenUp {
       self.givenUp[effect.order] = value
-      self.givenUpByteCount += sign * effect.byteCount
+      self.unfinished.add(load, to: effect.options?.queue)
     }
     guard effect.phase == .tried else { return }
     self.attempts[Stamp(time: effect.nextAttempt, number: effect.order)] = value
     if effect.nextAttempt > .epoch { self.retryCount += sign }
-    let load: Int = ApplicationState.load(of: effect.bytes, effect.options)
-    self.backlog.add(sign * load, to: effect.options?.queue)
+    self.backlog.add(load, to: effect.options?.queue)
+    self.unfinished.add(load, to: effect.options?.queue)
     guard let queue = effect.options?.queue.map(Text.init) else { return }
     let count = (self.queues[queue] ?? 0) + sign
     self.queues[queue] = count > 0 ? count : nil

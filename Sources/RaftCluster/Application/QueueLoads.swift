@@ -24,9 +24,13 @@ struct QueueLoads: Sendable {
     self.byQueue[queue] = sum > 0 ? sum : nil
   }
 
+  /// The load of a queue.
+  subscript(queue: String?) -> Int {
+    queue.map { self.byQueue[Text($0)] ?? 0 } ?? self.withoutQueue
+  }
+
   /// Returns whether a queue holds more than its share of the limit `room`.
   func exceedsShare(_ queue: String?, of room: Int) -> Bool {
-    let load: Int = queue.map { self.byQueue[Text($0)] ?? 0 } ?? self.withoutQueue
-    return load > max(room - self.total, room / 16)
+    self[queue] > max(room - self.total, room / 16)
   }
 }

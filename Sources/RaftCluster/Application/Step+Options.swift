@@ -40,7 +40,7 @@ extension Step {
   package func schedule(
     command: any Sendable, every duration: Duration, from first: Timestamp?, id: String
   ) {
-    guard duration.asInterval != nil || self.correctsArguments else {
+    guard duration.asInterval != nil || self.followsNewRules else {
       return self.reject("a timer", "an interval lasts from 1 ms to 100 years, not \(duration)")
     }
     let interval: UInt64 = duration.nearestInterval
@@ -56,8 +56,7 @@ extension Step {
   ///
   /// - Parameters:
   ///   - effect: The effect.
-  ///   - name: Lets ``cancelEffect(_:keepingCompletion:)`` find it. A pending effect with this name is cancelled,
-  ///     and loses its completion.
+  ///   - name: Lets ``cancelEffect(_:)`` find it. A pending effect with this name is cancelled in that way.
   ///   - queue: Its queue.
   ///   - retries: How often it is tried, and after which pauses.
   public func perform(
@@ -86,26 +85,28 @@ extension Step {
     self.request(effect, name, queue, retries, completion: command)
   }
 
-  /// Cancels the pending side effect with this name, if there is one; its completion is then never applied.
-  ///
-  /// No further attempt begins. The task of one that is running is cancelled, but may still reach the receiver.
-  /// To learn whether it has, use ``cancelEffect(_:keepingCompletion:)``.
-  public func cancelEffect(_ name: String) { self.add(.cancelEffect(name: name)) }
-
   /// Cancels the pending side effect with this name, if there is one, and tells its completion how it has ended.
   ///
   /// No further attempt begins. One that is running goes on to its end, and the completion waits for that. So the
   /// ``EffectOutcome/status`` can have any value. The name is free at once.
   ///
+  /// If the effect has no completion, the task of a running attempt is cancelled, but may still reach the receiver.
+  public func cancelEffect(_ name: String) {
+    self.cancelEffect(name, keepingCompletion: self.followsNewRules)
+  }
+
+  /// Cancels the pending side effect with this name, if there is one, and can drop its completion.
+  ///
   /// - Parameters:
   ///   - name: The name of the effect.
-  ///   - keepingCompletion: With `false`, or for an effect without a completion, this is ``cancelEffect(_:)``.
+  ///   - keepingCompletion: With `true`, this is ``cancelEffect(_:)``. With `false`, the completion is never applied,
+  ///     and the task of a running attempt is cancelled. The application then cannot learn whether it has succeeded.
   public func cancelEffect(_ name: String, keepingCompletion: Bool) {
     self.add(keepingCompletion ? .cancelKeepingCompletion(name: name) : .cancelEffect(name: name))
   }
 
-  /// `false` for an entry from before the rule of whole operations, whose replay must drop the action as its leader did.
-  private var correctsArguments: Bool {
+  /// `false` for an entry from before the rule of whole operations, whose replay must ask for what its leader did.
+  private var followsNewRules: Bool {
     self.context.actions.map { $0.undoesFailures || $0.isEvaluating } ?? true
   }
 
@@ -114,7 +115,7 @@ extension Step {
     completion: (any Sendable)?
   ) {
     // The effects of timers have had the nearest valid policy in every release.
-    guard self.correctsArguments || self.dueTime != nil || EffectOptions.isValid(queue, retries)
+    guard self.followsNewRules || self.dueTime != nil || EffectOptions.isValid(queue, retries)
     else {
       return self.reject(
         "an effect", "its queue or its retry policy has an argument that is out of range")
@@ -125,6 +126,8 @@ extension Step {
       options.completion = bytes
     }
     guard let bytes = self.encode("an effect", by: { $1.encode(effect) }) else { return }
+    // The request alone would drop the completion of the effect that it replaces.
+    if let name, self.followsNewRules { self.add(.cancelKeepingCompletion(name: name)) }
     self.add(options == EffectOptions() ? .perform(bytes) : .request(bytes, options))
   }
 }

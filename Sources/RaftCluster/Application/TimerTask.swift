@@ -94,7 +94,9 @@ struct TimerTask<Machine: StateMachine> {
       self.endPauses(at: instant)
       let room = self.application.effectRoom
       self.releaseHeldTimers(at: instant, time: now, room: room)
-      let first: Timestamp? = self.nextTimer(at: now, room: room)?.time
+      // Timers that a restore holds are not late, and their hold ends with a signal.
+      let isHeld: Bool = self.application.read(\.holds.isAfterRestore)
+      let first: Timestamp? = isHeld ? nil : self.nextTimer(at: now, room: room)?.time
       let (isBehind, confirmed) = self.application.read {
         (self.application.isRecordBehind(in: $0), $0.confirmed)
       }

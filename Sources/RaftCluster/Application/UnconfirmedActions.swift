@@ -6,13 +6,15 @@ import RaftCoordination
 struct UnconfirmedActions: Sendable {
   private(set) var causes = Deque<Cause>()
   private(set) var byteCount = 0
-  private(set) var effectLoad = 0
+  private(set) var effectLoads = QueueLoads()
   private(set) var timerLoad: Int = 0
   /// When the first timer is due that the commands of timers have set.
   private(set) var earliestSuccessor: Timestamp?
   /// How often each ID of a timer is set or cancelled.
   private var timerIDs = SortedMap<Text, Int>()
   private var recurrences = SortedMap<Text, [Recurrence: Int]>()
+
+  var effectLoad: Int { self.effectLoads.total }
 
   func replaces(_ timer: ApplicationState.Timer, at due: Stamp) -> Bool {
     guard let id = timer.id.map(Text.init) else { return false }
@@ -53,7 +55,9 @@ struct UnconfirmedActions: Sendable {
   private mutating func count(_ cause: Cause, _ sign: Int) {
     self.byteCount += sign * cause.byteCount
     for action in cause.actions ?? [] {
-      self.effectLoad += sign * action.effectLoad
+      if case let load = action.effectLoad, load > 0 {
+        self.effectLoads.add(sign * load, to: action.queue)
+      }
       self.timerLoad += sign * action.timerLoad
       if let recurrence = action.recurrence {
         var counts = self.recurrences.removeValue(forKey: Text(recurrence.id)) ?? [:]

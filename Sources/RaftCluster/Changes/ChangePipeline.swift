@@ -56,11 +56,11 @@ final class ChangePipeline<Machine: StateMachine>: Sendable {
   /// Creates it before the node runs.
   init(
     _ node: RaftNode<Machine>, _ store: any ChangeStore, _ applier: EnvelopeApplier,
-    on executor: (any TaskExecutor)?
+    keyMargin: Duration, on executor: (any TaskExecutor)?
   ) {
     (self.node, self.store, self.executor) = (node, store, executor)
     let pendingBytesMax = node.configuration.pendingBytesMax
-    self.queue = ChangeQueue(bytesMax: pendingBytesMax)
+    self.queue = ChangeQueue(bytesMax: pendingBytesMax, clock: node.clock)
     self.sequencer = ChangeSequencer(
       self.queue, store, applier, claim: DiskClaim(on: node.disk),
       partBytes: max(1, min(1 << 18, node.entryBytesMax / 8, pendingBytesMax / 32)),
@@ -68,6 +68,7 @@ final class ChangePipeline<Machine: StateMachine>: Sendable {
     applier.changes = (store, self.sequencer)
     self.sequencer.wake = { [weak self] in self?.wake() }
     self.sequencer.evaluator.reserveSize = node.disk.reserveSize
+    self.sequencer.evaluator.keyMargin = keyMargin
     self.sequencer.room = { [weak self] in self?.node.room ?? .zero }
     self.sequencer.evaluator.onQuota = { [weak self] in self?.node.noteFailedWrite(.quota, $0) }
     self.sequencer.timing = { [weak self, clock = node.clock] work in
@@ -84,11 +85,12 @@ final class ChangePipeline<Machine: StateMachine>: Sendable {
   @discardableResult
   func perform(
     _ work: ChangeJob.Work, version: Int, as leadership: LeaderID, forwarders: [NodeID] = [],
-    mayCopyBase: Bool
+    until deadline: Instant = .distantFuture, mayCopyBase: Bool
   ) async throws(WriteError) -> AppliedCommands {
     let reply = Promise<Result<AppliedCommands, WriteError>>()
     var job = ChangeJob(work, version: version, as: leadership) { reply.fulfill($0) }
     (job.forwarders, job.mayCopyBase) = (forwarders, mayCopyBase)
+    job.deadline = deadline
     if let rejection = self.queue.add(job) { throw rejection }
     self.wake()
     return try await reply.wait().get()

@@ -22,6 +22,8 @@ package struct ChangeJob: Sendable {
   var mayCopyBase = false
   /// The peers at which its writers wait.
   var forwarders: [NodeID] = []
+  /// The job is rejected if it has not begun by then.
+  var deadline: Instant = .distantFuture
 
   init(
     _ work: Work, version: Int, as leadership: LeaderID,
@@ -82,10 +84,14 @@ final class ChangeQueue: Sendable {
     var closed: WriteError?
   }
 
+  let clock: any NodeClock
   private let bytesMax: Int
   private let state = Guarded(State())
 
-  init(bytesMax: Int) { self.bytesMax = bytesMax }
+  init(bytesMax: Int, clock: any NodeClock) {
+    self.bytesMax = bytesMax
+    self.clock = clock
+  }
 
   var first: ChangeJob? { self.state.withLock { $0.jobs.first } }
 
@@ -102,11 +108,20 @@ final class ChangeQueue: Sendable {
     }
   }
 
-  /// Removes the first job if it meets the condition.
+  /// Removes the first job if it meets the condition, after rejecting those that are overdue.
   func take(if isWanted: (ChangeJob) -> Bool) -> ChangeJob? {
     // Only the sequencer changes the front of the queue, unless that is closed.
-    guard self.first.map(isWanted) == true else { return nil }
-    return self.state.withLock { state in
+    while let first = self.first {
+      guard first.deadline < self.clock.now() else {
+        return isWanted(first) ? self.takeFirst() : nil
+      }
+      self.takeFirst()?.complete(.failure(.overloaded))
+    }
+    return nil
+  }
+
+  private func takeFirst() -> ChangeJob? {
+    self.state.withLock { state in
       let job = state.jobs.popFirst()
       state.byteCount -= job?.byteCount ?? 0
       return job
@@ -124,11 +139,10 @@ final class ChangeQueue: Sendable {
         job.complete(.failure(.invalid("the batch is empty")))
         continue
       }
-      return (
-        PreparedEntries(
-          envelopes, version: job.version, as: leadership, forwarders: job.forwarders),
-        Proposal(envelopes, .commands, JobGroup([job]))
-      )
+      var entries = PreparedEntries(
+        envelopes, version: job.version, as: leadership, forwarders: job.forwarders)
+      entries.deadline = job.deadline
+      return (entries, Proposal(envelopes, .commands, JobGroup([job])))
     }
     return nil
   }

@@ -94,6 +94,8 @@ final class WriteEvaluator {
   var onQuota: @Sendable (String) -> Void = { _ in }
   /// The size of the reserve on the disk of the Raft log, in bytes; set before the node runs.
   var reserveSize = 0
+  /// For how long a job may run before it takes no further write with a key; set before the node runs.
+  var keyMargin: Duration = .seconds(60)
   private let store: any ChangeStore
   private unowned let applier: EnvelopeApplier
   /// The idempotency keys of all writes in flight, with their fingerprints and responses.
@@ -193,15 +195,19 @@ final class WriteEvaluator {
             || $0.version == batch.version && batch.byteCount + $0.byteCount <= bytesMax)
       })
     {
-      do { try self.run(job, into: batch, from: first, elapsed: elapsed) } catch {
+      let keyDeadline: Deadline = queue.clock.deadline(in: self.keyMargin)
+      do { try self.run(job, into: batch, from: first, keyDeadline, elapsed: elapsed) } catch {
         batch.failure = error
       }
     }
   }
 
   /// Runs the writes of one job, and adds the job to the batch even if a storage error is thrown.
+  ///
+  /// Keys expire while a long job runs. So after `keyDeadline`, its writes with keys fail.
   private func run(
-    _ job: ChangeJob, into batch: Batch, from first: ApplyContext, elapsed: () -> Duration?
+    _ job: ChangeJob, into batch: Batch, from first: ApplyContext, _ keyDeadline: Deadline,
+    elapsed: () -> Duration?
   ) throws(StorageError) {
     batch.group.add(job)
     if batch.version == nil { batch.formerVersion = self.version }
@@ -237,7 +243,7 @@ final class WriteEvaluator {
       case .coordination, .leaseExtension:
         self.unproposed.hasCoordination = true
         fallthrough
-      case .report, .application:
+      case .report, .application, .keyEviction:
         batch.coordination.append(.init(envelope, .coordination))
         if !self.takesUpkeep, envelope.spaceUse != .deletion { batch.unfitCoordinationCount += 1 }
         continue
@@ -259,7 +265,9 @@ final class WriteEvaluator {
       if ownRoom > 0 { buffer?.room.withLock { $0.forDeletion += ownRoom } }
       var cause: CommandFailure.Cause?
       if timer != nil { self.applier.application?.timerStopwatch.beginLap() }
-      let (kind, response) = try self.run(reader, in: envelope, context, failure: &cause)
+      let (kind, response) =
+        envelope.key != nil && keyDeadline.isOver
+        ? Self.failure(.overdue) : try self.run(reader, in: envelope, context, failure: &cause)
       if let due = envelope.timer { self.applier.application?.timerStopwatch.endLap(of: due) }
       // `notLeader` makes the writers retry, and so reach the server that takes over from this one.
       if cause == .migration { batch.rejection = .notLeader(nil) }
@@ -345,11 +353,7 @@ final class WriteEvaluator {
     _ command: PayloadReader, in envelope: WriteEnvelope, _ context: ApplyContext,
     failure cause: inout CommandFailure.Cause?
   ) throws(StorageError) -> (ChangeEntry.Write.Kind, response: [UInt8]) {
-    func failure(_ error: ClusterError) -> (ChangeEntry.Write.Kind, [UInt8]) {
-      var writer = PayloadWriter()
-      writer.encode(error)
-      return (.failed, writer.bytes)
-    }
+    let failure: (ClusterError) -> (ChangeEntry.Write.Kind, [UInt8]) = Self.failure
     if let key = envelope.key,
       let earlier = self.keys[Array(key.text.utf8)]
         ?? self.applier.liveRecord(of: key).map({ ($0.fingerprint, $0.response) })
@@ -369,13 +373,16 @@ final class WriteEvaluator {
     }
     // Only the leader runs commands, so only it learns which of them add effects or timers. It has
     // already checked its own writes, and checks those of other servers here.
-    if envelope.origin != 0, envelope.origin != self.applier.outbox.origin,
-      let application = self.applier.application,
-      let error = application.rejection(
-        areOfClient: true, of: { [(try? application.buffer.name(of: command)) ?? ""] })
-    {
-      return failure(error)
+    if envelope.origin != 0, let application = self.applier.application {
+      func name() -> String { (try? application.buffer.name(of: command)) ?? "" }
+      if envelope.origin != self.applier.outbox.origin,
+        case .rejected(let error) = application.verdict(areOfClient: true, on: { [name()] })
+      {
+        return failure(error)
+      }
+      application.buffer.checksQueues = application.checksQueues(of: name)
     }
+    defer { context.actions?.checksQueues = false }
     let response: [UInt8]
     do { response = try self.runMarked(command, of: envelope.timer, context) } catch let error
       as StorageError
@@ -388,6 +395,7 @@ final class WriteEvaluator {
     if let unmeant {
       cause = unmeant.cause
       if cause == .quota { self.onQuota(unmeant.message) }
+      if cause == .backlog { return failure(.fullBacklog) }
       let kind: ClusterError.Kind? =
         cause == .space ? .storageFull : cause == .migration ? .unavailable : nil
       // Marking the write as failed keeps its timer pending and its key unused. A direct write to
@@ -401,6 +409,11 @@ final class WriteEvaluator {
       self.unproposed.keys.append(Array(key.text.utf8))
     }
     return (unmeant?.cause == .resources ? .repeated : .ran, response)
+  }
+
+  private static func failure(_ error: ClusterError) -> (ChangeEntry.Write.Kind, response: [UInt8])
+  {
+    (.failed, [UInt8](encoding: error))
   }
 
   /// Runs a command under the `ApplyMarker`, and rejects one that has repeatedly crashed this

@@ -21,6 +21,7 @@ extension WriteEnvelope {
     case .command: return nil
     // The `TimerTask` has already checked that the timer's command may use the space.
     case .timer, .report: return .deletion
+    case .keyEviction: return .deletion
     // Each follows commands that were admitted, and a full disk must not keep a difference unseen.
     case .comparison, .undoNotice: return .deletion
     case .application(let entry): return entry.spaceUse
@@ -40,6 +41,8 @@ extension ApplicationEntry {
     // Each attempt has a bounded number of reports, and a report can remove its effect.
     case .success, .failure, .interruption: .deletion
     case .attempt, .retry: .upkeep
+    // An operator must be able to stop effects, and to let the timers of deletions fire.
+    case .pause, .resume: .deletion
     }
   }
 }

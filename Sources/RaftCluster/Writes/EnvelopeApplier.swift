@@ -137,6 +137,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   private func openParts(_ payload: inout PayloadReader, in context: ApplyContext) throws
     -> EnvelopeAction
   {
+    defer { if self.application?.takeNeedForNotice() == true { self.requestUndoNotice() } }
     if ChangeEntry.isNext(in: payload) {
       if let entry = try ChangeEntry(from: &payload) { try self.apply(entry, in: context) }
       return .skip
@@ -189,6 +190,10 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     case .comparison: return .applied(())
     case .undoNotice:
       self.awaitsUndoNotice = false
+      return .applied(())
+    case .keyEviction(let eviction):
+      self.state.keys.evict(eviction, at: context.timestamp)
+      self.measureKeys()
       return .applied(())
     case .report(let report):
       let application = try self.requireApplication()
@@ -287,7 +292,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     case .command: return reader
     case .timer(let due):
       return self.application?.read { $0.timers[due]?.command }.map { PayloadReader($0) }
-    case .coordination, .leaseExtension, .report, .application, .comparison, .undoNotice, nil:
+    case .coordination, .leaseExtension, .report, .application, .comparison, .undoNotice,
+      .keyEviction, nil:
       return nil
     }
   }
@@ -333,6 +339,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.holder.check()
     self.awaitsUndoNotice = false
     self.outbox.advanceLeadership(leadership)
+    self.application?.reach(leadership)
     self.changes?.sequencer.reach(leadership)
   }
 
@@ -344,7 +351,9 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.holder.check()
     var state = self.state
     if let application {
-      state.application = application.read { $0.isUnused && $0.confirmed == nil ? nil : $0 }
+      state.application = application.read {
+        $0.isUnused && $0.confirmed == nil && $0.holds.isEmpty ? nil : $0
+      }
     }
     guard hasEnvelopes || state.application != nil else { return machine }
     return ServiceState.Frozen(state: state, machine: machine)
@@ -368,6 +377,12 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     }
     state.keys.holder = self.holder
     self.state = state
+    if let time = snapshot.restoreTime {
+      self.state.application?.holds.isAfterRestore = false
+      if snapshot.membership.membership?.terms.holdsRestoredWork == true {
+        self.state.application?.holdPendingWork(restoredAt: time)
+      }
+    }
     self.application?.restore(self.state.application.take() ?? ApplicationState())
     self.signals.noteRestored()
     self.measureKeys()

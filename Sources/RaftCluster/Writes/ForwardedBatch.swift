@@ -12,9 +12,38 @@ struct ForwardedBatch: Hashable, Sendable {
   /// The version of the state machine that the commands need.
   var version = 1
   var envelopes = EncodedEntries()
+  /// The time of this server's clock after which the batch must not enter the log; it is not sent.
+  var deadline: Instant = .distantFuture
+  /// The deadline in the form in which it travels; release 0.7.0 neither sends nor reads it.
+  var timeLimit: TimeLimit?
 
   var entries: PreparedEntries {
-    PreparedEntries(self.envelopes, version: self.version, as: self.leadership)
+    var entries = PreparedEntries(self.envelopes, version: self.version, as: self.leadership)
+    entries.deadline = self.deadline
+    return entries
+  }
+
+  /// How long a batch may still take to enter the log, as of some time of its sender's wall clock.
+  struct TimeLimit: Hashable, Sendable {
+    /// The length of its encoding, which ends the batch.
+    static var byteCount: Int { 20 }
+    /// By how much the sender's clock may differ from what the leader knows of it.
+    private static var tolerance: Duration { .seconds(2) }
+
+    let sentAt: Timestamp
+    let nanoseconds: UInt64
+
+    /// Returns the time that is left when the batch arrives.
+    ///
+    /// A batch can be long on its way, as when its sender is suspended.
+    ///
+    /// - Parameters:
+    ///   - time: The time of the majority's clocks.
+    ///   - skew: By how much the sender's clock is known to be ahead of that.
+    func remaining(at time: Timestamp, skew: Duration) -> Duration {
+      let age: Duration = (time - self.sentAt) + skew
+      return .nanoseconds(self.nanoseconds) - max(age - Self.tolerance, .zero)
+    }
   }
 
   enum Reply: Hashable, Sendable {
@@ -28,6 +57,13 @@ struct ForwardedBatch: Hashable, Sendable {
 }
 
 extension ForwardedBatch {
+  static let notAnEnvelope = ClusterError(.invalid, "not an envelope")
+
+  /// Returns an encoded batch in the form of release 0.7.0.
+  static func removingTimeLimit(from bytes: [UInt8]) -> [UInt8] {
+    (try? Self(bytes).timeLimit) == nil ? bytes : bytes.dropLast(TimeLimit.byteCount)
+  }
+
   /// Creates a batch of the leader's own envelopes, which have no writer.
   init(_ envelopes: [WriteEnvelope], version: Int = 1, as leadership: LeaderID) {
     self.init(leadership: leadership, origin: 0, number: 0, oldest: 0, version: version)
@@ -49,7 +85,12 @@ extension ForwardedBatch {
       version: Int(reader.read(UInt32.self)))
     while !reader.isAtEnd {
       let count = Int(try reader.read(UInt32.self))
-      guard count >= 8, reader.isEnvelope else { throw ClusterError(.invalid, "not an envelope") }
+      if count == 0 {
+        self.timeLimit = try TimeLimit(sentAt: reader.readTime(), nanoseconds: reader.read())
+        guard reader.isAtEnd else { throw ClusterError(.invalid, "bytes follow the time limit") }
+        return
+      }
+      guard count >= 8, reader.isEnvelope else { throw Self.notAnEnvelope }
       self.envelopes.append(bytes[try reader.take(count)])
     }
   }
@@ -71,6 +112,11 @@ extension ForwardedBatch {
         writer.write(UInt32(envelope.count))
         writer.write(envelope)
       }
+    }
+    if let timeLimit {
+      writer.write(UInt32(0))
+      writer.write(timeLimit.sentAt.nanoseconds)
+      writer.write(timeLimit.nanoseconds)
     }
     return writer.bytes
   }

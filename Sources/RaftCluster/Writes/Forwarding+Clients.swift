@@ -30,10 +30,10 @@ extension Forwarding {
   ///
   /// A key is stored with the hash of this build's encoding, so it does not matter here which build of a
   /// client retries, or whether the server itself does.
-  package func write(ofClient writes: [ClientWrite<Machine.Command>], within limit: Duration) async
+  package func write(ofClient writes: [ClientWrite<Machine.Command>], until deadline: Deadline)
+    async
     -> [Result<[UInt8], ClusterError>]
   {
-    let deadline = self.node.clock.deadline(in: limit)
     var results = await self.attempt(writes, usingTheirBytes: false, until: deadline)
     // The first attempt may have reached a server of the client's build, before an upgrade.
     let reused = results.indices.filter {
@@ -52,7 +52,7 @@ extension Forwarding {
     var results = [Result<[UInt8], ClusterError>](repeating: .success([]), count: writes.count)
     let hasKeys = writes.contains { $0.key != nil }
     let keysMax = hasKeys ? await self.keys?.limit(for: self.applier.gauge) : nil
-    let rejections = await self.rejections(of: writes, within: deadline.remaining)
+    let rejections = await self.rejections(of: writes, until: deadline)
     var (calls, positions) = ([EncodedCall](), [Int]())
     for position in writes.indices {
       let write = writes[position]
@@ -67,7 +67,7 @@ extension Forwarding {
         results[position] = .failure(error)
       }
     }
-    let outcomes = await self.outbox.submit(calls, within: deadline.remaining)
+    let outcomes = await self.outbox.submit(calls, until: deadline.end)
     for (index, position) in positions.enumerated() {
       do throws(ClusterError) {
         let response =
@@ -85,21 +85,21 @@ extension Forwarding {
   }
 
   /// The errors of the writes that the application has no room for, by their positions.
-  private func rejections(of writes: [ClientWrite<Machine.Command>], within limit: Duration) async
+  private func rejections(of writes: [ClientWrite<Machine.Command>], until deadline: Deadline) async
     -> [Int: ClusterError]
   {
     guard let application else { return [:] }
     var errors: [Int: ClusterError] = [:]
     for position in writes.indices {
-      let names = { [commandName(of: writes[position].command)] }
-      if let error = application.rejection(areOfClient: true, of: names) {
-        errors[position] = error
-      }
+      let command: Machine.Command = writes[position].command
+      let verdict = application.verdict(areOfClient: true) { [commandName(of: command)] }
+      guard !verdict.isAdmitted else { continue }
+      errors[position] = await self.rejection(of: [command], after: verdict, until: deadline)
     }
     let keys = errors.keys.compactMap { writes[$0].key }
     guard !keys.isEmpty else { return errors }
     do {
-      let applied = try await self.appliedKeys(among: keys, within: limit)
+      let applied = try await self.appliedKeys(among: keys, within: deadline.remaining)
       return errors.filter { writes[$0.key].key.map(applied.contains) != true }
     } catch {
       return errors.mapValues { _ in error }

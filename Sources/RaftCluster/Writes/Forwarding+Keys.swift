@@ -3,7 +3,7 @@ import RaftConcurrency
 import RaftCoordination
 import Synchronization
 
-// Stores the responses of keys, and removes expired keys while nobody writes.
+// Stores the responses of keys, removes expired keys while nobody writes, and evicts old ones in a flood.
 extension Forwarding {
   static func encode(
     _ response: any Sendable, _ coder: ResponseCoder<Machine.Response>, _ keys: KeyService?
@@ -21,6 +21,16 @@ extension Forwarding {
     }
     guard !isEncoded else { return (writer.bytes, nil) }
     return ([], coder.keepsErrors && writer.rejection == nil ? response : nil)
+  }
+
+  /// For how many nanoseconds a write's key is stored.
+  ///
+  /// Release 0.7.0 evicts no keys, so beside it a long lifetime could fill the table.
+  func lifetime(ofKey text: String) -> UInt64 {
+    guard let keys, text.utf8.first != WriteEnvelope.Key.generatedMark,
+      !self.versions.isKnownToLack(.keyEvictions)
+    else { return self.keyLifetime }
+    return max(self.keyLifetime, UInt64(clamping: keys.retention.nanoseconds))
   }
 
   /// Whether the applied entries leave this grant in force.
@@ -69,8 +79,9 @@ extension Forwarding {
     let pause = min(max(Duration.nanoseconds(self.keyLifetime / 10), .seconds(1)), .seconds(30))
     var wait = Duration.zero
     while !Task.isCancelled {
-      // Keys with a shorter lifetime may come meanwhile.
-      await clock.sleep(for: min(wait, .seconds(600)) + pause)
+      // Keys with a shorter lifetime may come meanwhile, and a flood may become old enough to evict.
+      await clock.sleep(for: min(wait, .seconds(600), .nanoseconds(self.keyLifetime)) + pause)
+      let isFlooded: Bool = await self.evictKeys(within: pause)
       guard var release = await self.removeExpiredKeys() else { return }
       if release <= max(self.now, clock.timestamp()), self.node.isLeader {
         try? await self.writeNothing(version: 1, within: pause)
@@ -78,8 +89,45 @@ extension Forwarding {
         release = next
       }
       let now = max(self.now, clock.timestamp())
-      wait = .nanoseconds(max(release, now).nanoseconds - now.nanoseconds)
+      wait = isFlooded ? .zero : .nanoseconds(max(release, now).nanoseconds - now.nanoseconds)
     }
+  }
+
+  /// Has a leader evict the oldest keys while too many are retained; returns whether there were that many.
+  private func evictKeys(within limit: Duration) async -> Bool {
+    let lifetime = Duration.nanoseconds(self.keyLifetime)
+    guard let keys, keys.retention > lifetime else { return false }
+    // Another server may give its keys a longer lifetime.
+    let spared: Duration = max(lifetime, min(.seconds(3600), keys.retention / 24))
+    var isFlooded: Bool = false
+    var lastExpiry: Timestamp = .epoch
+    while !Task.isCancelled {
+      let now: Timestamp = self.now
+      let pages: [(end: Timestamp, count: Int)] =
+        (try? await self.node.inspect { _ in self.applier.state.keys.pages(outlasting: now + spared)
+        }) ?? []
+      let count: Int = pages.reduce(0) { $0 + $1.count }
+      self.applier.gauge.retainedCount.store(count, ordering: .relaxed)
+      let countMax: Int = keys.retainedCountMax(for: self.applier.gauge)
+      guard count > countMax else { break }
+      isFlooded = true
+      // Each eviction frees an eighth more, so that they are rare, but is short enough not to delay writes.
+      var excess: Int = min(count - (countMax - countMax / 8), 1 << 16)
+      let last = pages.first { page in
+        excess -= page.count
+        return excess <= 0
+      }
+      let end: Timestamp = min(last?.end ?? .epoch, now + (keys.retention - lifetime))
+      guard self.node.clusterTime != nil, end > max(lastExpiry, now + spared),
+        pages.first.map({ $0.end <= end }) == true,
+        await self.versions.isLackedByNone(.keyEvictions)
+      else { break }
+      lastExpiry = end
+      let eviction = KeyEviction(sparedTime: UInt64(spared.nanoseconds), lastExpiry: end)
+      let done: Void? = try? await self.write(WriteEnvelope(.keyEviction(eviction)), within: limit)
+      guard done != nil else { break }
+    }
+    return isFlooded
   }
 
   /// Makes a write that changes nothing, but puts a version of the machine into force.

@@ -5,7 +5,8 @@ import RaftConcurrency
 extension Forwarding {
   /// Handles the batch of another server.
   func respond(to request: ServiceRequest) async throws -> [UInt8] {
-    let (batch, metrics) = (try ForwardedBatch(request.body), self.node.metrics)
+    let metrics: Metrics = self.node.metrics
+    let batch: ForwardedBatch = try self.withDeadline(ForwardedBatch(request.body), metrics)
     guard metrics.state == .leader, metrics.vote.leader == batch.leadership,
       metrics.cluster ?? batch.cluster == batch.cluster,
       request.sender ?? batch.sender == batch.sender,
@@ -22,6 +23,21 @@ extension Forwarding {
       reply.fulfill(rejection.map { .rejected($0) } ?? .accepted)
     }
     return await reply.wait().bytes
+  }
+
+  /// Translates the time limit of another server's batch into a deadline of this server's clock.
+  private func withDeadline(_ received: ForwardedBatch, _ metrics: Metrics) -> ForwardedBatch {
+    var batch: ForwardedBatch = received
+    let now: Instant = self.node.clock.now()
+    guard let limit = batch.timeLimit else {
+      batch.deadline = now + self.keyMargin
+      return batch
+    }
+    let skew: Duration = metrics.clockSkews.first { $0.node == received.sender }?.offset ?? .zero
+    batch.deadline = now + limit.remaining(at: self.node.majorityTime ?? limit.sentAt, skew: skew)
+    // A quiescent leader does not notice that a clock has been set.
+    if batch.deadline < now { self.node.hosting?.wake() }
+    return batch
   }
 
   /// Rejects what the sender would never see applied, and what this build could not apply.
@@ -67,7 +83,8 @@ extension Forwarding {
         await self.askOlderMembers(beforeCommandsOf: batch.version)
         try await pipeline.perform(
           .envelopes(batch.envelopes), version: batch.version, as: batch.leadership,
-          forwarders: forwarders, mayCopyBase: await self.mayCopyBase(pipeline))
+          forwarders: forwarders, until: batch.deadline,
+          mayCopyBase: await self.mayCopyBase(pipeline))
       } else {
         if !forwarders.isEmpty { self.shareRecord(as: batch.leadership) }
         var entries = batch.entries
@@ -76,7 +93,9 @@ extension Forwarding {
       }
       return nil
     } catch {
-      return error == .outcomeUnknown ? nil : ClusterError(error)
+      guard error != .outcomeUnknown else { return nil }
+      // The origin sends those writes again whose own deadlines are later.
+      return batch.deadline < self.node.clock.now() ? .overdue : ClusterError(error)
     }
   }
 
@@ -129,6 +148,8 @@ extension Forwarding {
 }
 
 extension ClusterError {
+  static let overdue = ClusterError(.unavailable, "the write has waited too long at the leader")
+
   static func olderRelease(_ members: [NodeID]) -> ClusterError {
     ClusterError(
       .unsupported,

@@ -1,15 +1,16 @@
 import Raft
 import RaftConcurrency
 
-// Decides from which entry on an operation in memory that fails is undone.
+// Decides from which entry on an operation in memory that fails is undone, and no dead letter is dropped.
 //
-// Release 0.7.0 keeps what such an operation has changed, and its entries must keep that meaning. So the rule begins
-// with a membership, which the leader appends before a write once all replicas have the rule. That release ignores the
-// membership's flag, so a cluster can still return to it. Each undo is followed by an entry at which it pauses.
+// Release 0.7.0 keeps what such an operation has changed, and only 1000 dead letters. Its entries must keep that
+// meaning. So the rules begin with a membership, which the leader appends before a write once all replicas have them.
+// That release ignores the membership's flag, so a cluster can still return to it. Whenever a rule has made a
+// difference, an entry follows at which that release pauses.
 extension Forwarding {
   /// Whether the leader should find out if the rule can begin.
   var mayBeginUndoing: Bool {
-    self.pipeline == nil && self.application?.buffer.undoesFailures == false
+    self.application?.buffer.undoesFailures == false
       && !self.versions.isKnownToLack(.wholeOperations)
   }
 

@@ -9,12 +9,10 @@ extension Forwarding {
     within limit: Duration
   ) async throws(ClusterError) -> Machine.Response {
     var limit = limit
-    if let error = self.application?.rejection(of: { [commandName(of: command)] }) {
-      let deadline = self.node.clock.deadline(in: limit)
-      guard let key, try await self.appliedKeys(among: [key], within: limit) == [key] else {
-        throw self.counting(error)
-      }
-      limit = deadline.remaining
+    if let verdict = self.application?.verdict(on: { [commandName(of: command)] }),
+      !verdict.isAdmitted
+    {
+      limit = try await self.overrule(verdict, on: [command], key: key, within: limit)
     }
     let keysMax = key == nil ? nil : await self.keys?.limit(for: self.applier.gauge)
     let call = try self.prepare(command, key: key, keysMax: keysMax, fence: fence)
@@ -23,6 +21,20 @@ extension Forwarding {
       return try self.coder.response(in: outcome)
     }
     return try await self.writePlain([command], within: limit)[0]
+  }
+
+  /// Throws unless the commands of one call may pass a limit of timers or effects; returns the time that is left.
+  @inline(never)
+  private func overrule(
+    _ verdict: Admission.Verdict, on commands: [Machine.Command], key: String?,
+    within limit: Duration
+  ) async throws(ClusterError) -> Duration {
+    let deadline: Deadline = self.node.clock.deadline(in: limit)
+    if let error = await self.rejection(of: commands, after: verdict, until: deadline) {
+      guard let key, try await self.appliedKeys(among: [key], within: deadline.remaining) == [key]
+      else { throw self.counting(error) }
+    }
+    return deadline.remaining
   }
 
   /// The keys of writes that have taken effect; a retry of those adds nothing, and passes a full backlog.
@@ -41,8 +53,11 @@ extension Forwarding {
     guard commands.count <= EncodedCall.commandsMax else {
       throw ClusterError(.tooLarge, "one call takes at most \(EncodedCall.commandsMax) commands")
     }
-    if let error = self.application?.rejection(of: { commands.map(commandName(of:)) }) {
-      throw self.counting(error)
+    var limit: Duration = limit
+    if let verdict = self.application?.verdict(on: { commands.map(commandName(of:)) }),
+      !verdict.isAdmitted
+    {
+      limit = try await self.overrule(verdict, on: commands, key: nil, within: limit)
     }
     var version = 1
     for index in commands.indices { version = max(version, try self.admit(commands[index])) }
@@ -78,7 +93,8 @@ extension Forwarding {
   func write<Response>(_ envelope: WriteEnvelope, version: Int = 1, within limit: Duration)
     async throws(ClusterError) -> Response
   {
-    let call = try self.encode(1, in: envelope, version: version) { _, _ in }
+    var call = try self.encode(1, in: envelope, version: version) { _, _ in }
+    call.isOfLibrary = true
     return try ResponseCoder().response(in: await self.outbox.submit(call, within: limit))
   }
 
@@ -96,7 +112,8 @@ extension Forwarding {
     } catch {
       throw ClusterError(error)
     }
-    let call = EncodedCall(entries: entries, needsState: envelopes.contains { $0.form != .plain })
+    let call = EncodedCall(
+      entries: entries, needsState: envelopes.contains { $0.form != .plain }, isOfLibrary: true)
     return try ResponseCoder().responses(in: await self.outbox.submit(call, within: limit))
   }
 
@@ -172,7 +189,7 @@ extension Forwarding {
     let canonical = Self.canonicalForm(of: command, decodedFrom: source)
     let key = WriteEnvelope.Key(
       text: text, fingerprint: fingerprint ?? canonical.bytes.withUnsafeBytes(Fingerprint.of),
-      lifetime: self.keyLifetime, keysMax: keysMax)
+      lifetime: self.lifetime(ofKey: text), keysMax: keysMax)
     let envelope = WriteEnvelope(.command(key: key, fence: fence))
     // The canonical form of a SQL command lacks the version of SQLite, which its replicas compare.
     let isComplete = self.pipeline == nil || !self.runsCommandsOnEveryReplica

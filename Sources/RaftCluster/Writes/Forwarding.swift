@@ -16,6 +16,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   let node: RaftNode<Machine>
   let caller: any ServiceCaller
   let keyLifetime: UInt64
+  /// By how much a write with a key may be late; clients retry for half of the key's lifetime.
+  let keyMargin: Duration
   package let coder = ResponseCoder<Machine.Response>.make(for: Machine.self)
   let hasWarned = Atomic(false)
   let versionMin = Atomic(1)
@@ -30,6 +32,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   let pipeline: ChangePipeline<Machine>?
   /// `nil` unless the machine is a ``RaftApplication``.
   package let application: ApplicationService?
+  /// `nil` unless operations can be tried on a copy of the state.
+  let trial: ActionTrial<Machine>?
   let ledger = Guarded(BatchLedger())
   private let executor: (any TaskExecutor)?
   /// `nil` unless the replica belongs to a host.
@@ -75,6 +79,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     (self.node, self.caller, self.keys, self.shared) = (node, caller, keys, shared)
     self.versions = keys?.versions ?? PeerVersions(node, caller: caller)
     self.keyLifetime = UInt64(clamping: keyLifetime.nanoseconds)
+    let keyMargin: Duration =
+      keyLifetime > .zero ? max(keyLifetime / 4, .seconds(1)) : .seconds(600)
+    self.keyMargin = keyMargin
     let sender = Sender()
     self.outbox = Outbox(
       origin: seed, clock: node.clock, bytesMax: node.configuration.pendingBytesMax,
@@ -84,6 +91,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     self.application = (Machine.self as? any RaftApplication.Type).map {
       ApplicationService($0, for: node, limits: limits)
     }
+    self.trial = ActionTrial(on: node.clock)
     // Weak, since the service holds the node, which holds the applier.
     self.applier = EnvelopeApplier(
       self.outbox, application: self.application, holder: node.machineHolder
@@ -91,7 +99,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       [coder, weak keys] in Self.encode($0, coder, keys)
     }
     self.pipeline = node.takeChangeStore().map { [applier] in
-      ChangePipeline(node, $0, applier, on: executor)
+      ChangePipeline(node, $0, applier, keyMargin: keyMargin, on: executor)
     }
     sender.forwarding = self
     self.applier.announceCommit = node.announceCommit
@@ -332,6 +340,12 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       ?? metrics.committedMembership.membership?.member(leader)
     var batch = batch
     (batch.cluster, batch.sender) = (metrics.cluster ?? batch.cluster, self.node.id)
+    if !self.versions.isKnownToLack(.timeLimits) {
+      // The wall clock is read first, so that a pause of the process can only shorten the limit.
+      let time: Timestamp = self.node.clock.timestamp()
+      let remaining: Duration = max(batch.deadline - self.node.clock.now(), .zero)
+      batch.timeLimit = .init(sentAt: time, nanoseconds: UInt64(remaining.nanoseconds))
+    }
     return member.map { ($0, batch.bytes) }
   }
 
@@ -353,6 +367,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     -> ClusterError?
   {
     let (leader, address) = (member.id, member.address)
+    var body: [UInt8] = body
     var (isFirst, waitReason) = (isFirst, "")
     // Batches and their retries share the connection, so retries must not crowd out the rest.
     var timeout = 2 + min(body.count >> 15, 8) + body.count >> 20
@@ -367,6 +382,10 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         case .rejected(let error): return error
         case .notLeading: waitReason = "node \(leader) no longer leads"
         }
+      } catch .remote(let reason) where reason.contains(ForwardedBatch.notAnEnvelope.message) {
+        // The leader has been rolled back to release 0.7.0, which cannot read the time limit.
+        body = ForwardedBatch.removingTimeLimit(from: body)
+        await self.versions.askAll()
       } catch {
         waitReason = "the leader, node \(leader): \(error)"
         if isFirst, case let failure = ClusterError(error, waitReason), !failure.mayHaveTakenEffect

@@ -25,6 +25,8 @@ struct KeyPage: Sendable {
   var range = 0..<0
   /// When the last record expires.
   private(set) var lastTime: UInt64 = 0
+  /// The number of records that are not removed.
+  var count: Int = 0
 
   /// Creates an empty page with room for the entry, and for more up to this size.
   init(for entry: Entry, byteCount: Int) {
@@ -65,6 +67,7 @@ struct KeyPage: Sendable {
     write(entry.key)
     write(entry.response)
     (self.range, self.lastTime) = (self.range.lowerBound..<end, entry.expiry.time)
+    self.count += 1
     return offset
   }
 

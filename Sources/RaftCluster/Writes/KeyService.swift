@@ -10,6 +10,8 @@ package final class KeyService: Sendable {
     let byteCount = Atomic(0)
     /// The limit that the log has named; 0 if none.
     let keysMax = Atomic(0)
+    /// How many of the keys are retained beyond their lifetime, as of the sweeper's last visit.
+    let retainedCount = Atomic(0)
   }
 
   private struct State {
@@ -21,14 +23,18 @@ package final class KeyService: Sendable {
   private static let warningCountMax: Int = 100_000
 
   package let keysMax: Int
+  /// How long the keys that callers choose are kept, as far as there is room.
+  let retention: Duration
   let versions: PeerVersions
   private let logger: NodeLogger
   private let state = Guarded(State())
 
   /// Creates it for the node of a server, or of a host's registry.
   package init(
-    _ node: RaftNode<some StateMachine>, caller: any ServiceCaller, keysMax: Int, logger: NodeLogger
+    _ node: RaftNode<some StateMachine>, caller: any ServiceCaller, keysMax: Int,
+    retention: Duration = .zero, logger: NodeLogger
   ) {
+    self.retention = retention
     self.keysMax = min(max(keysMax, 0), KeyTable.keysMaxRange.upperBound)
     (self.versions, self.logger) = (PeerVersions(node, caller: caller), logger)
   }
@@ -41,6 +47,22 @@ package final class KeyService: Sendable {
       )
       let limit = named > 0 ? self.keysMax : min(self.keysMax, KeyTable.releasedKeysMax)
       return (usage.0 + count, max(usage.1, count * 100 / max(limit, 1)))
+    }
+  }
+
+  /// How many keys this table may retain beyond their lifetime.
+  ///
+  /// All tables share a tenth of the limit. Each gets what the others leave, and at least an equal part.
+  func retainedCountMax(for table: Gauge) -> Int {
+    let total: Int = max(self.keysMax / 10, 1)
+    let own: Int = table.retainedCount.load(ordering: .relaxed)
+    return self.state.withLock { state in
+      let part: Int = total / max(state.gauges.count, 1)
+      guard own > part else { return part }
+      let all: Int = state.gauges.values.reduce(0) {
+        $0 + $1.retainedCount.load(ordering: .relaxed)
+      }
+      return max(total - (all - own), part)
     }
   }
 

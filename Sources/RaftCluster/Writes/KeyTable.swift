@@ -29,7 +29,7 @@ final class KeyTable: @unchecked Sendable {
     }
   }
 
-  /// Pages whose records expire in order; there are several only if servers differ in their lifetimes.
+  /// Pages whose records expire in order; there are several if keys differ in their lifetimes.
   private struct Lane {
     var pages = Deque<Int>()
     var firstTime: UInt64
@@ -154,6 +154,55 @@ final class KeyTable: @unchecked Sendable {
       now: self.now, keysMax: self.keysMax)
   }
 
+  // MARK: Evicting
+
+  /// When each page with keys that outlast this time ends, and how many keys it has; the earliest is first.
+  func pages(outlasting time: Timestamp) -> [(end: Timestamp, count: Int)] {
+    self.pages.compactMap { page in
+      page.flatMap {
+        $0.lastTime > time.nanoseconds ? (Timestamp(nanoseconds: $0.lastTime), $0.count) : nil
+      }
+    }.sorted { $0.end < $1.end }
+  }
+
+  /// Removes exactly the keys that the command names, however they are spread over lanes and pages.
+  func evict(_ eviction: KeyEviction, at now: Timestamp) {
+    self.holder.check()
+    let start: UInt64 = now.nanoseconds + min(eviction.sparedTime, .max - now.nanoseconds)
+    let end: UInt64 = eviction.lastExpiry.nanoseconds
+    guard start < end else { return }
+    // Only the first record of a lane can be removed, so the pages that stay get lanes of their own.
+    for lane in self.lanes.indices { self.split(lane, after: start) }
+    var spared: [(key: [UInt8], record: Record)] = []
+    for lane in self.lanes.indices.reversed() where self.lanes[lane].lastTime > start {
+      let laneCount: Int = self.lanes.count
+      while self.lanes.count == laneCount, self.lanes[lane].firstTime <= end {
+        let page: KeyPage = self.page(self.lanes[lane].pages[0])
+        defer { withExtendedLifetime(page) {} }
+        let entry: KeyPage.Entry = page.entry(at: page.range.lowerBound).entry
+        if entry.expiry.time <= start, entry.expiry.time > now.nanoseconds {
+          spared.append((Array(entry.key), self.record(of: entry)))
+        }
+        self.removeFirst(of: lane)
+      }
+    }
+    for (key, record) in spared { key.withUnsafeBytes { self.add(record, for: $0) } }
+  }
+
+  /// Moves the pages of a lane that end by this time to a new one, unless that would be all of them.
+  private func split(_ lane: Int, after time: UInt64) {
+    guard self.lanes[lane].lastTime > time else { return }
+    var front = Lane(firstTime: self.lanes[lane].firstTime, lastTime: 0)
+    while case let page = self.page(self.lanes[lane].pages[0]), page.lastTime <= time {
+      front.pages.append(self.lanes[lane].pages.removeFirst())
+      front.lastTime = page.lastTime
+    }
+    guard !front.pages.isEmpty else { return }
+    let first: KeyPage = self.page(self.lanes[lane].pages[0])
+    self.lanes[lane].firstTime = first.entry(at: first.range.lowerBound).entry.expiry.time
+    self.lanes.append(front)
+  }
+
   // MARK: Pages
 
   private func digest(of key: UnsafeRawBufferPointer) -> [UInt8]? {
@@ -166,7 +215,11 @@ final class KeyTable: @unchecked Sendable {
       self.entry(at: $0).key.elementsEqual(key)
     }
     guard let entry = index.map(self.entry), entry.expiry.time > now.nanoseconds else { return nil }
-    return (entry.response.isEmpty ? self.large[entry.expiry] : nil) ?? Record(entry)
+    return self.record(of: entry)
+  }
+
+  private func record(of entry: KeyPage.Entry) -> Record {
+    (entry.response.isEmpty ? self.large[entry.expiry] : nil) ?? Record(entry)
   }
 
   private static func location(_ page: Int, _ offset: Int) -> UInt64 {
@@ -211,6 +264,7 @@ final class KeyTable: @unchecked Sendable {
     if entry.response.isEmpty { self.discardResponse(entry.expiry) }
     self.count -= 1
     self.entryBytes -= entry.key.count + entry.response.count
+    self.pages[number]?.count -= 1
     self.pages[number]?.range = end..<range.upperBound
     if end == range.upperBound {
       self.pages[number] = nil

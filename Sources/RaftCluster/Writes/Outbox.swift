@@ -7,6 +7,9 @@ import Synchronization
 /// A write is in at most one batch that can still enter the log. It is queued again only if the leader
 /// rejected that batch for good, or if this server has applied an entry of a later leadership without
 /// having applied the write. So it is applied at most once, and a queued write has had no effect.
+///
+/// A batch carries the earliest deadline of its writes, and enters the log at most ``grace`` after
+/// that. A retry of a write that has timed out can therefore count on its idempotency key.
 final class Outbox: Sendable {
   enum Outcome: Sendable {
     case applied(any Sendable)
@@ -31,6 +34,7 @@ final class Outbox: Sendable {
 
   private struct State {
     var writes = WaitingWrites()
+    var overload = OverloadDetector()
     /// The leadership to which batches go, and its batches that have no reply yet.
     var leadership: LeaderID?
     var inFlight: [InFlightBatch] = []
@@ -74,8 +78,9 @@ final class Outbox: Sendable {
   /// The precision of deadlines, and the pause before a retry.
   static let tick: Duration = .milliseconds(20)
   /// How long a write still waits when its task is cancelled, or a snapshot may have hidden it.
+  ///
+  /// A batch also outlives its first deadline by this time, so that an impatient write seldom holds up the others.
   private static let grace: Duration = .seconds(1)
-  private static let writesMax = 1 << 16
   private static let inFlightMax = 32
   private static let atOnce = Instant(nanoseconds: .min)
 
@@ -116,14 +121,14 @@ final class Outbox: Sendable {
   }
 
   /// Queues calls that succeed or fail each by itself, and waits for all their outcomes.
-  func submit(_ calls: [EncodedCall], within limit: Duration) async -> [Outcome] {
+  func submit(_ calls: [EncodedCall], until deadline: Instant) async -> [Outcome] {
     guard !calls.isEmpty else { return [] }
-    return await self.wait(within: limit) { id, deadline, writer in
+    return await self.wait { id, now, writer in
       let group = CallGroup(count: calls.count, writer: writer)
-      self.add { add in
+      self.add(within: deadline - now, at: now) { add in
         for (position, call) in calls.enumerated() {
           let writer = WaitingWrite.Writer.member(of: group, at: position)
-          add(WaitingWrite(call, id: id, deadline: deadline, writer: writer), call.entries)
+          add(WaitingWrite(call, id: id, deadline: deadline, writer: writer), call)
         }
       }
     }
@@ -131,9 +136,9 @@ final class Outbox: Sendable {
 
   @inline(__always)
   private func queue(_ call: EncodedCall, _ limit: Duration) async -> Outcome {
-    await self.wait(within: limit) { id, deadline, writer in
-      self.add { add in
-        add(WaitingWrite(call, id: id, deadline: deadline, writer: .task(writer)), call.entries)
+    await self.wait { id, now, writer in
+      self.add(within: limit, at: now) { add in
+        add(WaitingWrite(call, id: id, deadline: now + limit, writer: .task(writer)), call)
       }
     }
   }
@@ -141,14 +146,12 @@ final class Outbox: Sendable {
   /// Suspends a writer; the body queues its calls under an ID, by which a cancellation finds them.
   @inline(__always)
   private func wait<Value: Sendable>(
-    within limit: Duration,
-    _ body: (_ id: UInt64, Instant, UnsafeContinuation<Value, Never>) -> Void
+    _ body: (_ id: UInt64, _ now: Instant, UnsafeContinuation<Value, Never>) -> Void
   ) async -> Value {
-    let (id, deadline) = (
-      self.lastID.wrappingAdd(1, ordering: .relaxed).newValue, self.clock.now() + limit
-    )
+    let id: UInt64 = self.lastID.wrappingAdd(1, ordering: .relaxed).newValue
+    let now: Instant = self.clock.now()
     return await withTaskCancellationHandler {
-      await withUnsafeContinuation { body(id, deadline, $0) }
+      await withUnsafeContinuation { body(id, now, $0) }
     } onCancel: {
       // The runtime holds the task's lock here, which resuming the writer under ours also takes.
       Task(executorPreference: self.clock.taskExecutor) {
@@ -159,14 +162,17 @@ final class Outbox: Sendable {
 
   /// Queues or rejects each call that the body passes to its argument, and then wakes the sender once.
   @inline(__always)
-  private func add(_ body: (_ add: (WaitingWrite, EncodedEntries) -> Void) -> Void) {
+  private func add(
+    within limit: Duration, at now: Instant,
+    _ body: (_ add: (WaitingWrite, EncodedCall) -> Void) -> Void
+  ) {
     let (leadership, isFull, startsTicking) = self.state.withLock { state in
       let neededSender = state.needsSender
       var isFull = false
-      body { write, entries in
-        if let error = self.rejection(of: entries, in: &state) {
+      body { write, call in
+        if let error = self.rejection(of: call, within: limit, at: now, in: &state) {
           write.writer?.resume(returning: .failed(error))
-        } else if state.writes.add(write, entries) {
+        } else if state.writes.add(write, call.entries) {
           isFull = true
         }
       }
@@ -179,14 +185,20 @@ final class Outbox: Sendable {
   }
 
   @inline(__always)
-  private func rejection(of entries: EncodedEntries, in state: inout State) -> ClusterError? {
+  private func rejection(
+    of call: EncodedCall, within limit: Duration, at now: Instant, in state: inout State
+  ) -> ClusterError? {
     if let reason = state.closed ?? state.suspended { return ClusterError(.unavailable, reason) }
     guard !Task.isCancelled else { return ClusterError(.unavailable, "the task was cancelled") }
     let bytesMax = min(self.bytesMax, state.writes.budget?.share ?? .max)
-    guard state.writes.count < Self.writesMax,
-      entries.bytes.count <= bytesMax - state.writes.byteCount
-    else { return ClusterError(WriteError.overloaded) }
-    return nil
+    guard call.entries.bytes.count <= bytesMax - state.writes.byteCount else {
+      return ClusterError(WriteError.overloaded)
+    }
+    // The handlers of effects are few, and a failed write would count as a failed attempt.
+    let isAdmitted: Bool =
+      call.isOfLibrary || state.overload.admits(within: limit, at: now) { state.writes.backlog() }
+      || ApplicationService.isInHandler.get()
+    return isAdmitted ? nil : .busy(with: "writes")
   }
 
   private func startTicking() {
@@ -268,10 +280,11 @@ final class Outbox: Sendable {
           as: number, to: leadership, bytesMax: state.path.byteLimit)
       else { return nil }
       state.lastBatch = number
-      let batch = ForwardedBatch(
+      var batch = ForwardedBatch(
         leadership: leadership, origin: self.origin, number: number,
         oldest: state.inFlight.first?.number ?? number, version: entries.version,
         envelopes: entries.envelopes)
+      batch.deadline = entries.deadline + Self.grace
       guard local == nil else { return batch }
       state.inFlight.append(
         InFlightBatch(

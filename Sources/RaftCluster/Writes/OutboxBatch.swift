@@ -10,6 +10,8 @@ struct EncodedCall: Sendable {
   let entries: EncodedEntries
   var version = 1
   var needsState = false
+  /// Whether it is a command of the library, such as the renewal of a lock, which no overload may reject.
+  var isOfLibrary = false
 }
 
 /// A call that waits in the ``Outbox``.

@@ -29,12 +29,11 @@ package struct ServiceState: Sendable {
     // Commands without an envelope can set timers too.
     guard let head = try await reader.peek(9), PayloadReader(head).isEnvelope,
       hasEnvelopes
-        || [.actions, .effectOptions, .effectOutcomes].contains(Version(rawValue: head[8]))
+        || [.actions, .effectOptions, .effectOutcomes, .holds].contains(Version(rawValue: head[8]))
     else { return (state, reader) }
     let unknown = ApplyPause(
       at: snapshot.lastLogID.index, reason: "the snapshot has locks and keys in an unknown form")
-    guard let version = Version(rawValue: try await reader.read(9)[8]), version <= .effectOutcomes
-    else { throw unknown }
+    guard let version = Version(rawValue: try await reader.read(9)[8]) else { throw unknown }
     if version == .keyLimit {
       var limit = PayloadReader(try await reader.read(4))
       state.keys.keysMax = Int(try limit.read(UInt32.self))

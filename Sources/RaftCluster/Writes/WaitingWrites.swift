@@ -15,6 +15,7 @@ struct WaitingWrites {
   private var isInOrder = true
   /// By their numbers; one that has ended stays as an empty batch until it is the first.
   private var sent = Deque<OutboxBatch>()
+  private var sentCalls = SentCalls()
   /// How many calls wait, and how many of them are in the queue.
   private(set) var count = 0
   private(set) var queuedCount = 0
@@ -24,6 +25,12 @@ struct WaitingWrites {
   private var earliest = Instant.distantFuture
   /// The memory of the host, in which ``byteCount`` counts.
   var budget: Budget?
+
+  /// The calls that wait to be applied, whether or not their writers still wait.
+  mutating func backlog() -> OverloadDetector.Counts {
+    let sent: OverloadDetector.Counts = self.sentCalls.settle()
+    return (self.queuedCount + sent.waiting, sent.served)
+  }
 
   /// Whether a batch in the queue is complete.
   var hasFullBatch: Bool { self.queue.count > 1 || self.queue.count == 1 && !self.queue[0].isOpen }
@@ -45,6 +52,8 @@ struct WaitingWrites {
   }
 
   /// Takes the first batch of the queue, and gives its envelopes their serials.
+  ///
+  /// The batch has the earliest deadline of its calls.
   mutating func send(as number: UInt64, to leadership: LeaderID, bytesMax: Int)
     -> PreparedEntries?
   {
@@ -63,7 +72,13 @@ struct WaitingWrites {
     batch.entries.number(
       from: number &* UInt64(EncodedCall.commandsMax), at: WriteEnvelope.serialOffset)
     self.sent.append(batch)
-    return PreparedEntries(batch.entries, version: batch.version, as: leadership)
+    self.sentCalls.add(
+      batch: number, callCount: batch.writes.count, entryCount: batch.entries.count)
+    var entries = PreparedEntries(batch.entries, version: batch.version, as: leadership)
+    for index in batch.writes.indices {
+      entries.deadline = min(entries.deadline, batch.writes[index].deadline)
+    }
+    return entries
   }
 
   /// Whether a call in this batch waits.
@@ -82,6 +97,7 @@ struct WaitingWrites {
   mutating func complete(_ serial: UInt64, with outcome: inout Outbox.Outcome)
     -> WaitingWrite.Writer?
   {
+    self.sentCalls.noteApplied(serial)
     let (number, entry) = serial.quotientAndRemainder(dividingBy: UInt64(EncodedCall.commandsMax))
     guard let index = self.index(of: number),
       let writer = self.sent[index].complete(Int(entry), with: &outcome)
@@ -97,6 +113,7 @@ struct WaitingWrites {
   mutating func reject(_ number: UInt64, with error: ClusterError, retryingUpTo version: Int = 0)
     -> Bool
   {
+    self.sentCalls.remove(batch: number)
     guard let index = self.index(of: number) else { return false }
     var batch = self.take(index)
     // If one bad command may be the reason, each call gets a batch of its own.
@@ -112,6 +129,7 @@ struct WaitingWrites {
 
   /// Queues the batches again that were sent to earlier leaderships, unless a snapshot may hide them.
   mutating func requeueBatches(before leadership: LeaderID) {
+    self.sentCalls.removeAll()
     for batch in exchange(&self.sent, with: Deque()) {
       if batch.leadership < leadership, !batch.mayBeInSnapshot {
         self.requeue(batch, bytesMax: Self.batchBytesMax)
@@ -123,6 +141,7 @@ struct WaitingWrites {
 
   /// Notes that a snapshot may hide the batches of leaderships up to this one, which end by the deadline.
   mutating func hideBatches(through leadership: LeaderID, until deadline: Instant) {
+    self.sentCalls.removeAll()
     for index in self.sent.indices where self.sent[index].leadership <= leadership {
       self.sent[index].mayBeInSnapshot = true
       self.sent[index].fail { write in

@@ -6,6 +6,8 @@ package struct WriteEnvelope: Hashable, Sendable {
   /// An idempotency key.
   package struct Key: Hashable, Sendable {
     static let lengths = 1...256
+    /// The first byte of a key that a client has generated, and that is needed only for its own retries.
+    package static let generatedMark: UInt8 = 1
 
     package let text: String
     /// A hash of the command.
@@ -38,8 +40,9 @@ package struct WriteEnvelope: Hashable, Sendable {
     case report(EffectReport)
     case application(ApplicationEntry)
     case comparison(ComparisonEntry)
-    /// The changes of an operation before this entry were undone; release 0.7.0 pauses here, since it has kept them.
+    /// An earlier entry was applied by a rule that release 0.7.0 lacks, so that release pauses here.
     case undoNotice
+    case keyEviction(KeyEviction)
   }
 
   /// The byte after the mark.
@@ -57,6 +60,7 @@ package struct WriteEnvelope: Hashable, Sendable {
     /// Also a ``ComparisonEntry``, as a timer that is never due, which older releases pass over.
     case timer = 32
     case undoNotice = 33
+    case keyEviction = 34
     case report = 64
     case application = 128
 
@@ -92,7 +96,9 @@ package struct WriteEnvelope: Hashable, Sendable {
   var isForLibrary: Bool {
     switch self.body {
     case .command, .timer: false
-    case .coordination, .leaseExtension, .report, .application, .comparison, .undoNotice: true
+    case .coordination, .leaseExtension, .report, .application, .comparison, .undoNotice,
+      .keyEviction:
+      true
     }
   }
 
@@ -106,6 +112,7 @@ package struct WriteEnvelope: Hashable, Sendable {
     case .leaseExtension: .leaseExtension
     case .timer, .comparison: .timer
     case .undoNotice: .undoNotice
+    case .keyEviction: .keyEviction
     case .report: .report
     case .application: .application
     }
@@ -135,6 +142,9 @@ extension WriteEnvelope {
       let due: Stamp = try reader.readStamp()
       self.body = try ComparisonEntry(due, from: &reader).map(Body.comparison) ?? .timer(due)
     case .undoNotice: self.body = .undoNotice
+    case .keyEviction:
+      self.body = try .keyEviction(
+        KeyEviction(sparedTime: reader.read(), lastExpiry: reader.readTime()))
     case .report:
       self.body = try .report(EffectReport(reader.readStamp(), failure: reader.readOptionalText()))
     case .application: self.body = try .application(reader.readApplicationEntry())
@@ -179,6 +189,9 @@ extension WriteEnvelope {
     case .application(let entry): writer.write(entry)
     case .comparison(let entry): entry.write(to: &writer)
     case .undoNotice: break
+    case .keyEviction(let eviction):
+      writer.write(eviction.sparedTime)
+      writer.write(eviction.lastExpiry.nanoseconds)
     }
   }
 }

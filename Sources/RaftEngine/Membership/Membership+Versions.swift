@@ -35,11 +35,17 @@ extension Membership.Terms {
 
   /// Whether an operation in memory that throws is undone after this membership, which older libraries do not do.
   ///
-  /// It is never switched off again.
+  /// The other rules of release 0.8.0 for applying entries begin with it too. It is never switched off again.
   package var undoesFailures: Bool { self.featureLevel & 0x400 != 0 }
 
   /// Sets ``undoesFailures``.
   package mutating func undoFailures() { self.featureLevel |= 0x400 }
+
+  /// Whether the restore with which the cluster has begun holds the pending side effects and timers.
+  package var holdsRestoredWork: Bool {
+    get { self.featureLevel & 0x800 != 0 }
+    set { self.featureLevel = self.featureLevel & ~0x800 | (newValue ? 0x800 : 0) }
+  }
 
   /// The feature level of a new cluster.
   package static let initialFeatureLevel: UInt32 = 0x100 | 3

@@ -30,7 +30,6 @@ final class Readers: Sendable {
   ]
   /// Whether the current task pauses between its queries, so that buffering pages still pays off.
   static let isPaced = TaskLocal(wrappedValue: false)
-  private static let waitingMax = 10_000
 
   private let path: String
   private let layer: ChecksumVFS
@@ -75,9 +74,6 @@ final class Readers: Sendable {
     }
     let isInHost = try self.state.withLock { state in
       if let failure = state.failure { throw failure }
-      guard state.waiting.count < Self.waitingMax else {
-        throw SQLiteError(.limit, "\(Self.waitingMax) queries are waiting")
-      }
       state.lastJobNumber += 1
       job.number = state.lastJobNumber
       state.waiting.append(job)

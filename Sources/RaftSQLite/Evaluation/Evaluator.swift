@@ -116,6 +116,9 @@ final class Evaluator {
         throw rules.verdict ?? error
       }
       if let verdict = rules.verdict { throw verdict }
+      if context.actions?.exceedsBacklog == true {
+        throw SQLiteError(limit: "its queue of effects is full", cause: .backlog)
+      }
       if !self.files.database.hasRoomForCache, let actions = context.actions {
         try self.files.database.checkRoom(for: actions, ofDeletion: rules.hasDeleted)
       }

@@ -87,8 +87,11 @@ extension RaftServer {
   }
 
   /// Runs a query, and measures its body under a name; without one, the body may measure itself.
+  ///
+  /// With `shedsLoad`, it is rejected while the queries overload the replica.
   func query<Command, Value: Sendable>(
     named name: CallName?, _ consistency: ReadConsistency, within limit: Duration,
+    shedsLoad: Bool = true,
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) async throws -> Value where Machine == SQLiteMachine<Command> {
     let deadline = self.node.clock.deadline(in: limit)
@@ -98,10 +101,10 @@ extension RaftServer {
         try Task.checkCancellation()
         throw ClusterError(.unavailable, "timeout: the last writes are not in the database yet")
       }
-      do { return try await store.query(named: name, within: limit, body) } catch let error
-        as StorageError
-        where error == .storeClosed || store.hasFailed
-      {
+      do {
+        return try await store.query(
+          named: name, within: limit, through: shedsLoad ? self.queryGate : nil, body)
+      } catch let error as StorageError where error == .storeClosed || store.hasFailed {
         // Another server can respond.
         let reason = error == .storeClosed ? self.node.stopReason : error.message
         throw ClusterError(.unavailable, reason)

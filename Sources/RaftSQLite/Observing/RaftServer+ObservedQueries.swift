@@ -27,7 +27,8 @@ extension RaftServer {
     ObservedValues(at: self, overhead: .milliseconds(2), dispatch: .microseconds(200)) {
       consistency, meter in
       try await Readers.isPaced.withValue(true) {
-        try await self.query(named: name, consistency, within: limit) { database in
+        try await self.query(named: name, consistency, within: limit, shedsLoad: false) {
+          database in
           try meter.measure { try body(database) }
         }
       }

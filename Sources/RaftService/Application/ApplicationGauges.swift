@@ -16,6 +16,9 @@ extension [ApplicationService] {
     page.gauge(
       "raft_effects_failing", counts.reduce(0) { $0 + $1.failing },
       "Pending side effects that have failed.")
+    page.gauge(
+      "raft_effects_held", self.count { $0.holds != nil },
+      "Replicas whose side effects are paused, or held since a restore.")
     return page.text
   }
 }

@@ -7,7 +7,7 @@ extension RaftServer {
   ///
   /// The operation is retried across changes of the leader, until `limit` has passed. An
   /// idempotency `key` of 1 to 256 bytes makes your own retries safe too: for
-  /// ``ServerOptions/keyLifetime``, the same operation with that key gets the first response, and
+  /// ``ServerOptions/keyRetention``, the same operation with that key gets the first response, and
   /// is not applied again.
   ///
   /// - Throws: The operation's own error; `ClusterError`, which says whether the operation may have

@@ -88,7 +88,7 @@ enum ArchivedPayload: Equatable {
       case .coordination?:
         self = isOfRegistry ? .other : .write(.coordination)
         return
-      case .leaseExtension?, .report?, .application?, .comparison?, .undoNotice?:
+      case .leaseExtension?, .report?, .application?, .comparison?, .undoNotice?, .keyEviction?:
         self = .other
         return
       }

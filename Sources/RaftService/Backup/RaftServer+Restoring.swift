@@ -91,6 +91,7 @@ extension RaftServer {
       self.logger.log(
         .warning, "backup is of another type", ["backup": info.machine, "server": machine])
     }
+    let holdsWork: Bool = !self.options.resumesAfterRestore && self.forwarding.versions.allowsHolds
     return ClusterSeed(checksum: info.checksum ^ info.lastLogID.index.rawValue) {
       [node, logger, role] members in
       var backup = backup
@@ -101,7 +102,8 @@ extension RaftServer {
         backup.meta.membership = LoggedMembership(
           logID: info.lastLogID, membership: try Membership(voters: members, terms: terms))
       }
-      try await node.bootstrap(with: members, restoring: backup, describe: failure)
+      try await node.bootstrap(
+        with: members, restoring: backup, holdsWork: holdsWork, describe: failure)
       logger.log(.notice, "backup restored", ["path": path, "content": info])
     }
   }

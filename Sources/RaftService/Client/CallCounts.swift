@@ -9,6 +9,10 @@ import RaftCluster
 /// On a host, requests pile up for a group that is slow or has no majority. To leave room for other
 /// groups, one group may use at most two thirds of the request slots that the others leave free.
 struct CallCounts {
+  private static let unsentBytesMax: Int = 128 << 20
+  /// Shorter results are always sent, since the limit of connections bounds their total.
+  private static let smallResultBytesMax: Int = 64 << 10
+
   /// The number of calls that are waiting for events.
   private(set) var pollCount: Int = 0
   /// The number of calls other than polls for events.
@@ -29,6 +33,18 @@ struct CallCounts {
 
   /// Stops counting a call that `begin` has admitted.
   mutating func end(_ call: ClientRequest) { self.add(-1, for: call) }
+
+  /// Throws `overloaded` if a query's result would add too much to the bytes that wait to be sent.
+  ///
+  /// A client that does not read its results must not use up the server's memory. Large results are
+  /// rejected first, so that the queries of other clients go on.
+  static func checkRoom(forResultOf byteCount: Int, besideUnsent unsent: Int) throws(ClusterError) {
+    guard byteCount > Self.smallResultBytesMax, unsent > Self.unsentBytesMax / 2,
+      byteCount > (Self.unsentBytesMax - unsent) / 2
+    else { return }
+    throw ClusterError(
+      .overloaded, "\(unsent >> 20) MiB of results wait for their clients to read them")
+  }
 
   /// Describes the calls that leave no room for `call`, or returns `nil` if there is room.
   private func obstacle(to call: ClientRequest, connectionsMax: Int) -> String? {

@@ -1,6 +1,7 @@
 import Raft
 import RaftCluster
 import RaftConcurrency
+import RaftSockets
 import RaftTCPTransport
 
 // Runs the queries of clients: alone, or in a `QueryBatch`.
@@ -85,13 +86,16 @@ extension ClientFrontend {
     return ListedQuery(operation: operation, entry: entry, readsResultBack: readsResultBack)
   }
 
-  /// Returns `result`, or throws `tooLarge` if it does not fit into one message.
+  /// Returns `result`, unless it does not fit into a message, or beside the results that clients have not read.
   private func checked(_ result: [UInt8]) throws(ClusterError) -> [UInt8] {
     let bytesMax: Int = self.options.transport.messageBytesMax
-    guard result.count > bytesMax - 1024 else { return result }
-    throw ClusterError(
-      .tooLarge,
-      "the result is too large: it has \(result.count) bytes, and a message at most \(bytesMax)")
+    guard result.count <= bytesMax - 1024 else {
+      throw ClusterError(
+        .tooLarge,
+        "the result is too large: it has \(result.count) bytes, and a message at most \(bytesMax)")
+    }
+    try CallCounts.checkRoom(forResultOf: result.count, besideUnsent: Connection.totalUnsentBytes)
+    return result
   }
 }
 

@@ -246,8 +246,8 @@ final class ClientFrontend<Owner: StateMachine, Machine: StateMachine>: ClientRe
     guard !admitted.isEmpty else { return results }
     do throws(ClusterError) {
       try await self.machine.prepareForCommands(at: replica, within: call.header.limit / 2)
-      let limit = try replica.timeLeft(for: call.header, sent)
-      let outcomes = await replica.forwarding.write(ofClient: admitted, within: limit)
+      let deadline: Deadline = try replica.deadline(for: call.header, sent)
+      let outcomes = await replica.forwarding.write(ofClient: admitted, until: deadline)
       for (position, outcome) in zip(positions, outcomes) {
         results[position] = outcome.mapError(replica.replica.explained)
       }

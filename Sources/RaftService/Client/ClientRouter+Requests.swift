@@ -4,7 +4,7 @@ import RaftConcurrency
 import RaftPlatform
 
 extension ClientRouter {
-  /// Returns a printable idempotency key with 90 random bits.
+  /// Returns an idempotency key with 84 random bits, and the mark of a key that no caller knows.
   ///
   /// Its 15 bytes fit into a string's inline storage, so it needs no allocation. The bytes come
   /// from the system at each call: a counter or prefetched random bytes would give equal keys in
@@ -16,7 +16,32 @@ extension ClientRouter {
         fatalError("the system has no random bytes")
       }
       for index in 0..<length { text[index] = UInt8(ascii: "0") + text[index] & 63 }
+      text[0] = WriteEnvelope.Key.generatedMark
       return length
+    }
+  }
+
+  /// Reject requests at once while they arrive faster than the cluster serves them.
+  ///
+  /// A request that a busy server rejects is retried, so without these the excess would wait in the
+  /// client until it timed out. Each kind has its own gate, since a failover stalls only some kinds.
+  struct Gates: Sendable {
+    private let writes: CallGate
+    private let confirmedQueries: CallGate
+    private let localQueries: CallGate
+
+    init(clock: any NodeClock) {
+      self.writes = CallGate(for: "the client's writes", clock: clock)
+      self.confirmedQueries = CallGate(for: "the client's queries", clock: clock)
+      self.localQueries = CallGate(for: "the client's queries", clock: clock)
+    }
+
+    subscript(job: Job) -> CallGate? {
+      switch job {
+      case .write: self.writes
+      case .read(.query(_, let isLocal)): isLocal ? self.localQueries : self.confirmedQueries
+      case .read: nil
+      }
     }
   }
 
@@ -53,6 +78,8 @@ extension ClientRouter {
     var cluster: String?
     /// Fulfilled when the group client that made this request is closed.
     var closing: Promise<Void>?
+    /// The gate at which the request counts as waiting.
+    var gate: CallGate?
 
     init(_ job: Job, _ payload: [UInt8], until deadline: Deadline) {
       self.job = job
@@ -63,6 +90,12 @@ extension ClientRouter {
       // Allow time to send a large payload at 1 Mbit/s, but leave time to try another server.
       let travel = min(.seconds(min(seconds + 1, 30)), deadline.remaining * 2 / 5)
       self.attemptLimit += travel
+    }
+
+    /// Releases what the request holds.
+    mutating func end() {
+      for permit in self.permits { permit.release() }
+      self.gate.take()?.leave(isServed: false)
     }
 
     /// Returns the time limit for an attempt that starts at `now`, capped by the deadline.
@@ -82,6 +115,10 @@ extension ClientRouter {
         let isLate = failure.error.cause == .tooLate
         if !isLate || self.lastResponse == nil { self.lastResponse = failure.error }
       case .redirection, .final, .noRoute: self.lastSilence = self.lastSilence ?? failure.error
+      }
+      // A request that waits for room in the cluster must not make the others look too many.
+      if [.overloaded, .storageFull].contains(failure.error.kind), failure.error.cause != .busy {
+        self.gate.take()?.leave(isServed: false)
       }
       // The query is slow, not the server, so more short attempts would only waste the deadline.
       if failure.error.cause == .slowQuery {

@@ -38,19 +38,20 @@ extension RaftServer {
       ClusterError(.unavailable, "no leader is in contact with this server", cause: .noLeader))
   }
 
-  /// Returns the remaining time for a client's write, or throws `tooLate` if the write is stale.
+  /// Returns the deadline of a client's write, or throws `tooLate` if the write is stale.
   ///
   /// A write may be delayed, for example in a suspended process, while its client retries it
   /// elsewhere. It must not be applied after the idempotency key of that retry has expired.
-  func timeLeft(for write: ClientRequest, _ sent: (at: Int64, keyLifetime: Int64))
-    throws(ClusterError) -> Duration
+  func deadline(for write: ClientRequest, _ sent: (at: Int64, keyLifetime: Int64))
+    throws(ClusterError) -> Deadline
   {
+    let full: Deadline = self.node.clock.deadline(in: write.limit)
     let keyLifetime = sent.keyLifetime
     guard keyLifetime == self.keyLifetimeForClients else { throw .tooLate }
     guard let departure = write.departure, departure.run != self.shared.run else {
       let age = self.node.clock.now() - Instant(nanoseconds: sent.at)
       guard max(age, .zero - age) < write.limit else { throw .tooLate }
-      return write.limit - max(age, .zero)
+      return full.shortened(by: max(age, .zero))
     }
     // The client greeted a different server or process, so use the cluster's time. Retries end
     // after half of the key lifetime, which leaves a quarter for clock skew.
@@ -58,7 +59,7 @@ extension RaftServer {
     guard keyLifetime == 0 || max(age, .zero - age) < .nanoseconds(keyLifetime / 4) else {
       throw .tooLate
     }
-    return write.limit
+    return full
   }
 
   /// Waits for the events after a position, and returns none if `limit` passes without any.

@@ -33,7 +33,7 @@ extension RaftServer {
     return try await self.node.clock.attending { () throws(ClusterError) in
       // An idle machine is read on the caller's thread.
       try await self.node.clock.inBackground { () throws(ClusterError) in
-        try await self.read(named: nil, consistency, within: limit) {
+        try await self.read(named: nil, consistency, within: limit, through: self.queryGate) {
           query.result(on: $0, named: name, meter)
         }
       }
@@ -96,7 +96,9 @@ extension ReplicatedQuery {
     let name: CallName = query.callName
     let result: Result<Response, Failure>
     do {
-      result = try await server.node.read(consistency, retryingFor: limit) {
+      result = try await server.node.read(
+        consistency, retryingFor: limit, through: server.queryGate
+      ) {
         self.result(on: $0, named: name, meter)
       }
     } catch {

@@ -56,6 +56,7 @@ public struct ServerEnvironment: Sendable {
     let name = try reader.value("CLUSTER_NAME", VariableReader.text)
     let zone = try reader.value("ZONE", VariableReader.text)
     let restore = try reader.value("RESTORE", VariableReader.text)
+    let resumes: Bool? = try reader.value("RESUME_AFTER_RESTORE", VariableReader.flag)
     let backups = try Self.backups(&reader)
     let security = try Self.security(&reader)
     let operators = try reader.value("ALLOW_OPERATORS", VariableReader.flag)
@@ -70,6 +71,7 @@ public struct ServerEnvironment: Sendable {
       options.clusterName = name ?? options.clusterName
       options.zone = zone ?? options.zone
       options.restore = restore ?? options.restore
+      options.resumesAfterRestore = resumes ?? options.resumesAfterRestore
       options.backups = backups ?? options.backups
       options.transport.security = security ?? options.transport.security
       options.allowsOperators = operators ?? options.allowsOperators

@@ -35,7 +35,8 @@ public struct RaftHostOptions: Sendable {
   /// A group can take at most two thirds of what the others leave. Further writes fail as `overloaded`.
   ///
   /// In addition, the events of all groups take up to half this size, or one group's `eventBytesMax` if
-  /// that is more. Beyond that, the oldest events of the host are dropped.
+  /// that is more. Beyond that, the oldest events of the host are dropped. Their timers and side effects take
+  /// up to three times this size, and operations that add to those then fail as `overloaded`.
   public var memoryBytesMax = 256 << 20
   /// The log of all groups is compacted when its complete segments exceed this size, and twice that
   /// of the entries that are still needed; default 64 MiB.

@@ -12,7 +12,7 @@ final class ReplicaFactory<Machine: StateMachine>: Sendable {
   let network: GroupNetwork
   let heartbeats: HostHeartbeats
   let forwarding: SharedForwarding
-  let eventBudget: EventBudget
+  let budgets: HostBudgets
   let makeNode: RaftHost<Machine>.MakeNode
 
   init(
@@ -25,8 +25,7 @@ final class ReplicaFactory<Machine: StateMachine>: Sendable {
     self.forwarding = SharedForwarding(
       caller: network.view(of: GroupNetwork.allGroups), clock: registry.node.clock,
       on: registry.executor, timeout: options.configuration.appendTimeout * 2)
-    self.eventBudget = EventBudget(
-      bytesMax: max(options.memoryBytesMax / 2, options.server.eventBytesMax))
+    self.budgets = HostBudgets(options)
   }
 
   var clock: any NodeClock { self.nodes.clock }
@@ -49,7 +48,7 @@ final class ReplicaFactory<Machine: StateMachine>: Sendable {
     if let supervision { node.supervise(supervision) }
     let server = RaftServer(
       node, beside: self.registry, caller: view, sharing: self.forwarding,
-      eventBudget: self.eventBudget, logger: logger)
+      budgets: self.budgets, logger: logger)
     self.allowRepairs(of: node, on: log, by: view)
     server.forwarding.application?.name = name
     server.measureCalls(in: name)

@@ -14,12 +14,14 @@ public struct CallReport: Hashable, Sendable, Codable {
     case sinceStart
   }
 
-  /// An operation or a query.
+  /// An operation, a query, or the attempts of one kind of side effect.
   public struct Call: Hashable, Sendable, Codable {
-    /// `operation` or `query`.
+    /// `operation`, `query` or `effect`.
     public let kind: String
     /// Its name in the application's `operations`; otherwise a word in parentheses, such as
     /// `(closure)`.
+    ///
+    /// An effect has the name of its case, or else that of its type.
     public let name: String
   }
 

@@ -16,7 +16,7 @@ struct ApplicationCall: Hashable, Codable {
   var count = 0
   var isLocal = false
   var milliseconds: UInt32 = 0
-  /// The effects to list; used only by `selectEffects`.
+  /// The effects to list, or the queue to pause or resume.
   var selection: EffectSelection?
   /// The pass to advance; used only by `changeGivenUp`.
   var pass: GivenUpPass?
@@ -81,6 +81,16 @@ extension OperatorClient {
     -> GivenUpPass.Slice
   {
     try await self.ask(.changeGivenUp, ApplicationCall(group: group, pass: pass))
+  }
+
+  /// Pauses or resumes the effects of a queue, or all effects, and returns the holds afterwards.
+  package func setEffects(paused isPaused: Bool, queue: String?, in group: String?)
+    async throws(ClusterError) -> HoldSummary?
+  {
+    let request = ApplicationCall(group: group, selection: EffectSelection(queue: queue))
+    let holds: [HoldSummary] = try await self.ask(
+      isPaused ? .pauseEffects : .resumeEffects, request)
+    return holds.first
   }
 
   /// The sorted names of all groups of a host's cluster, wherever their replicas are.

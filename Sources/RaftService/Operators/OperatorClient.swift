@@ -15,6 +15,8 @@ enum OperatorCall: String {
   case removeEffect = "remove-effect"
   case selectEffects = "select-effects"
   case changeGivenUp = "change-given-up"
+  case pauseEffects = "pause-effects"
+  case resumeEffects = "resume-effects"
   case groupNames = "group-names"
   case compareMigrations = "compare-migrations"
   case repairMigrations = "repair-migrations"
@@ -27,6 +29,7 @@ enum OperatorCall: String {
     [.transfer, .remove, .recover, .promote, .demote, .rebalance, .skip].contains(self)
       || [.cancelTimer, .retryEffect, .removeEffect, .changeGivenUp, .migrate].contains(self)
       || [.drain, .resume, .removeGroup, .replaceGroup, .repairMigrations].contains(self)
+      || [.pauseEffects, .resumeEffects].contains(self)
   }
 
   /// The body of the calls that concern a member, and of `rebalance`, `skip` and `removeGroup`.

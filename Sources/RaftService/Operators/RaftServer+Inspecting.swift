@@ -114,6 +114,20 @@ extension RaftServer {
       }
       return slice
     }
+    for call in [OperatorCall.pauseEffects, .resumeEffects] {
+      handle(call) { request, deadline -> [HoldSummary] in
+        let server = try await find(request.group, request.limit)
+        let queue: String? = request.selection?.queue
+        logger.log(
+          .notice, "operator request", ["request": call.rawValue, "group": request.group ?? "none"])
+        if call == .pauseEffects {
+          try await server.replica.application.pauseEffects(in: queue, within: deadline.rest)
+        } else {
+          try await server.replica.application.resumeEffects(in: queue, within: deadline.rest)
+        }
+        return [server.forwarding.application?.holds].compactMap(\.self)
+      }
+    }
     handle(.groupNames) { request, deadline in
       guard let groupNames else { throw ClusterError(.invalid, "the server has no groups") }
       let names: [String] = try await groupNames(deadline.rest).filter { $0 > request.text }

@@ -182,7 +182,7 @@ extension RaftServer {
 }
 
 extension [ApplicationService] {
-  /// The application mistakes, failing timers and failing effects of these replicas.
+  /// The application mistakes, failing timers, and failing or held effects of these replicas.
   var problems: [ServerHealth.Problem] {
     var problems: [ServerHealth.Problem] = self.lazy
       .compactMap { application in application.mistake.map(application.located) }
@@ -201,6 +201,13 @@ extension [ApplicationService] {
       let count: Int = failing.reduce(0) { $0 + $1.count }
       let share: String = worst.group.map { "; \(worst.count) in the group '\($0)'" } ?? ""
       problems.append(.init(.effectsFailing, "effects that have failed: \(count)\(share)"))
+    }
+    let held: [String] = self.compactMap { application in
+      application.holds.map { application.located($0.text) }
+    }
+    if let first = held.first {
+      let others: String = held.count > 1 ? "; groups with a hold: \(held.count)" : ""
+      problems.append(.init(.effectsHeld, first + others))
     }
     return problems
   }
@@ -230,6 +237,7 @@ extension ServerHealth {
     case statesDiffer = "states_differ"
     case timersFailing = "timers_failing"
     case effectsFailing = "effects_failing"
+    case effectsHeld = "effects_held"
     case snapshotFailing = "snapshot_failing"
     case backupFailing = "backup_failing"
     case archiveBehind = "archive_behind"

@@ -89,6 +89,9 @@ enum Remedies {
     case .effectsFailing:
       "Run 'raftctl effects' for their errors, and mend their receivers. Those that were given up "
         + "wait for 'raftctl effects retry' or 'raftctl effects remove'."
+    case .effectsHeld:
+      "When the pending effects and timers may act, run 'raftctl effects resume'. After a restore, "
+        + "first compare the state with the outside world."
     case .snapshotFailing:
       "Remove the cause; the log grows until a later snapshot succeeds. With a state in memory, "
         + "take one at once with \(Self.localBackup)."

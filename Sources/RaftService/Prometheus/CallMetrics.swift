@@ -1,7 +1,7 @@
 import Raft
 
 extension CallMonitor {
-  /// The metrics of each operation and query, in the text format of Prometheus.
+  /// The metrics of each operation, query and kind of effect, in the text format of Prometheus.
   ///
   /// There is no label for the group, because a host may have very many.
   var prometheusText: String {
@@ -16,7 +16,7 @@ extension CallMonitor {
     var page = PrometheusText()
     page.family(
       "raft_calls_total", "counter",
-      "Operations and queries that have ended; each counts at one server.",
+      "Operations, queries and attempts of effects that have ended; each counts at one server.",
       rows.map { ($0.labels, $0.figures.count) })
     page.family(
       "raft_call_errors_total", "counter", "Those of them that have thrown or failed.",

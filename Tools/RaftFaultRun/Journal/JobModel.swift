@@ -30,9 +30,7 @@ struct JobModel {
     case .plan: self.planned.insert(record.job)
     case .ask: return self.ask(for: record.job)
     case .cancel: self.drop(named: record.job.name)
-    case .cancelKeepingCompletion:
-      guard let job = self.jobsByName.removeValue(forKey: record.job.name) else { break }
-      self.cancelled.insert(job)
+    case .cancelKeepingCompletion: self.cancel(named: record.job.name)
     case .end:
       guard let outcome = record.outcome else { return "false outcome: \(record.job) has none" }
       if let violation = self.end(record.job, with: outcome) { return violation }
@@ -45,13 +43,18 @@ struct JobModel {
   private mutating func ask(for job: Job) -> String? {
     guard self.asked.insert(job).inserted else { return "timer doubled: \(job) is asked for twice" }
     self.planned.remove(job)
-    self.drop(named: job.name)
+    self.cancel(named: job.name)
     if self.pending.count(where: { $0.queue == job.queue }) >= job.queue?.capacity ?? .max {
       self.surplus.insert(job)
     }
     self.pending.append(job)
     self.jobsByName[job.name] = job
     return nil
+  }
+
+  private mutating func cancel(named name: String) {
+    guard let job = self.jobsByName.removeValue(forKey: name) else { return }
+    self.cancelled.insert(job)
   }
 
   private mutating func drop(named name: String) {

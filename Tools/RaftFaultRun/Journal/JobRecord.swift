@@ -80,8 +80,8 @@ package struct JobRecord: Codable, Hashable, Sendable {
       step.schedule(
         operation(Self(kind: .ask, job: job)), after: .milliseconds(job.number % 3 * 400), id: id)
     case .ask: ask(for: job)
-    case .cancel: step.cancelEffect(job.name)
-    case .cancelKeepingCompletion: step.cancelEffect(job.name, keepingCompletion: true)
+    case .cancel: step.cancelEffect(job.name, keepingCompletion: false)
+    case .cancelKeepingCompletion: step.cancelEffect(job.name)
     case .end:
       record.outcome = step.effectOutcome.map(Outcome.init)
       if let successor = job.successor { ask(for: successor) }

@@ -16,8 +16,8 @@ extension ClusterPicture {
           "timers_failing":
           self = .consequence
         case "placement", "clock", "repaired", "disk_filling", "certificate_expiring",
-          "states_differ",
-          "effects_failing", "backup_failing", "archive_behind", "snapshot_failing":
+          "states_differ", "effects_failing", "effects_held", "backup_failing", "archive_behind",
+          "snapshot_failing":
           self = .unrelated
         default: self = .cause
         }

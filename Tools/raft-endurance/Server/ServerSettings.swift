@@ -28,6 +28,7 @@ struct ServerSettings: Sendable {
     options.logger = self.logger
     options.allowsClients = true
     options.keyLifetime = Self.keyLifetime
+    options.keyRetention = Self.keyLifetime
     options.eventBytesMax = 16 << 10
     options.backups = BackupSchedule(
       in: self.backups, every: .seconds(10), keeping: 2, logEvery: .seconds(2))

@@ -36,19 +36,25 @@ extension Help {
 
   static let timers = Help(
     summary: "Lists the pending timers of an application, the next one first.",
-    operands: ["ADDR"], options: listing("How many are listed; at most 1000. Default: 100."),
+    operands: ["ADDR"],
+    options: [allGroups.commandLineOnly]
+      + listing("How many are listed; at most 1000. Default: 100."),
     text: """
       Any member takes the request. NAME is the ID that the application has given a timer. Times are
       in UTC, and in JSON nanoseconds since 1970. Of a long command, the beginning is shown. A
       recurring timer has its next run and its interval. With --local and no group, a host lists the
-      timers of all its replicas.
+      timers of all its replicas. --all-groups wakes every group, names those that fail, and then exits
+      with 1; in JSON, "groups" has the "name", "count" and "error" of each.
 
       A timer that has failed is shown with its last error, and is retried until it succeeds or you
       cancel it. Only the leader knows the failures that have kept a timer out of the log.
 
       \(access)
       """,
-    examples: ["raftctl timers 10.0.0.1:7000", "raftctl timers a:7000 --group acme --format json"])
+    examples: [
+      "raftctl timers 10.0.0.1:7000", "raftctl timers a:7000 --group acme --format json",
+      "raftctl timers a:7000 --all-groups",
+    ])
 
   static let cancelTimer = Help(
     summary: "Cancels a timer, so that it never fires.",
@@ -119,6 +125,48 @@ extension Help {
       "raftctl effects remove acme/1767225600000000000-42 10.0.0.1:7000 --group acme",
       "raftctl effects remove --name 'receipt 17' 10.0.0.1:7000",
       "raftctl effects remove --queue mail --all-groups a:7000",
+    ])
+
+  private static let holding: [Option] =
+    [Option("queue", "NAME", "Only this queue; leave out the name of the group."), allGroups]
+    .map(\.commandLineOnly) + changing
+
+  private static let aboutHolds: String = """
+    The output says what is held afterwards. JSON has "held", with "all", "after_restore" and the
+    first twenty "queues". With --all-groups, the command names the groups that fail, does the others,
+    and exits with 1, or with 4 if an outcome is unknown; JSON then has "groups", each with "name",
+    "error" and a "count" of 1 if anything is held.
+    """
+
+  static let pauseEffects = Help(
+    summary: "Pauses effects until 'effects resume'.",
+    operands: ["ADDR"], options: holding,
+    text: """
+      The pause is replicated, and 'status' shows it. Attempts that have begun go on to their end.
+      Timers and completions go on, and so do writes until the backlog of effects is full. A group
+      that is created later is not paused.
+
+      \(aboutHolds)
+
+      \(access)
+      """,
+    examples: [
+      "raftctl effects pause 10.0.0.1:7000",
+      "raftctl effects pause a:7000 --group acme --queue bank",
+    ])
+
+  static let resumeEffects = Help(
+    summary: "Ends a pause of effects, or the hold of effects and timers after a restore.",
+    operands: ["ADDR"], options: holding,
+    text: """
+      Without --queue, every hold ends. With it, the queue still waits if all effects are held.
+
+      \(aboutHolds)
+
+      \(access)
+      """,
+    examples: [
+      "raftctl effects resume 10.0.0.1:7000", "raftctl effects resume a:7000 --all-groups",
     ])
 
   static let query = Help(

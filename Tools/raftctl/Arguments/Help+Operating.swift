@@ -244,6 +244,7 @@ extension Help {
     options: [
       Option("group", "NAME", "Only this group. Default: all that the backup has.").commandLineOnly,
       Option("replace", nil, "Overwrite the data of one group that exists.").commandLineOnly,
+      Option("resume", nil, "Let restored effects and timers act at once.").commandLineOnly,
     ] + connecting,
     text: """
       FILE is the directory that 'backup' wrote; it is sent to the servers. Without --replace no data is
@@ -257,6 +258,9 @@ extension Help {
       state are deleted. --group is needed unless the backup has only one group, and with it FILE can
       also be the file of any group or server. After a failure the group is unchanged, unless the
       message says that the replacement is not confirmed. The exit status is 3 if there is no such group.
+
+      A restored group with pending effects or due timers holds both, and the command says so. It serves
+      reads and writes. Compare it with the outside world, and then run 'effects resume'.
 
       \(access)
       """,

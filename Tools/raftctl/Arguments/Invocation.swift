@@ -17,7 +17,9 @@ enum Invocation: Command, Equatable {
   case state(StateSubcommand)
   case application(ApplicationSubcommand)
   case queryAllGroups(AllGroupsQuery)
+  case timers(TimersSubcommand)
   case effects(EffectsSubcommand)
+  case pause(PauseSubcommand)
   case changeGivenUp(GivenUpSubcommand)
   case repairMigrations(MigrationRepairSubcommand)
   case transfer(to: NodeID?, OperatorOptions)
@@ -56,7 +58,7 @@ enum Invocation: Command, Equatable {
     .init("groups", .groups) { try .groups(GroupsSubcommand($0)) },
     .init("state", .state) { try .state(StateSubcommand($0)) },
     .init("timers cancel", .cancelTimer) { try .application(.init(.cancelTimer, $0)) },
-    .init("timers", .timers) { try .application(.init(.timers, $0)) },
+    .init("timers", .timers) { try .timers(TimersSubcommand($0)) },
     .init("effects retry", .retryEffect) {
       try GivenUpSubcommand(.retry, $0).map(Self.changeGivenUp)
         ?? .application(.init(.retryEffect, $0))
@@ -65,6 +67,8 @@ enum Invocation: Command, Equatable {
       try GivenUpSubcommand(.removal, $0).map(Self.changeGivenUp)
         ?? .application(.init(.removeEffect, $0))
     },
+    .init("effects pause", .pauseEffects) { try .pause(PauseSubcommand(isPausing: true, $0)) },
+    .init("effects resume", .resumeEffects) { try .pause(PauseSubcommand(isPausing: false, $0)) },
     .init("effects", .effects) { try .effects(EffectsSubcommand($0)) },
     .init("query", .query) {
       try AllGroupsQuery($0).map(Self.queryAllGroups) ?? .application(.init(.query, $0))
@@ -164,7 +168,9 @@ enum Invocation: Command, Equatable {
     case .state(let subcommand): try await subcommand.show(until: stop)
     case .application(let subcommand): try await subcommand.perform()
     case .queryAllGroups(let subcommand): try await subcommand.perform()
+    case .timers(let subcommand): try await subcommand.list()
     case .effects(let subcommand): try await subcommand.list()
+    case .pause(let subcommand): try await subcommand.perform()
     case .changeGivenUp(let subcommand): try await subcommand.perform()
     case .repairMigrations(let subcommand): try await subcommand.perform()
     case .transfer(let id, let options):

@@ -4,10 +4,10 @@ import RaftPlatform
 import RaftService
 import RaftServing
 
-/// The subcommands that show the timers of an application, change one timer or effect, and query and migrate tables.
+/// The subcommands that change one timer or effect of an application, and query and migrate tables.
 struct ApplicationSubcommand: Equatable, Sendable {
   enum Action: Equatable, Sendable {
-    case timers, cancelTimer, retryEffect, removeEffect, query, migrate
+    case cancelTimer, retryEffect, removeEffect, query, migrate
   }
 
   private let action: Action
@@ -26,9 +26,8 @@ struct ApplicationSubcommand: Equatable, Sendable {
       try OperatorOptions(arguments, timeout: action == .migrate ? 240 : 10),
       arguments.value("group")
     )
-    guard [.timers, .query].contains(action) else { return }
-    let most = action == .query ? OperatorClient.rowsMax : OperatorClient.listedMax
-    self.limit = try arguments.magnitude("limit", in: 0...most) ?? self.limit
+    guard action == .query else { return }
+    self.limit = try arguments.magnitude("limit", in: 0...OperatorClient.rowsMax) ?? self.limit
     self.isLocal = arguments.has("local")
   }
 
@@ -51,8 +50,6 @@ struct ApplicationSubcommand: Equatable, Sendable {
   private func perform(at client: OperatorClient) async throws(ClusterError) -> Report {
     let (group, limit, isLocal) = (self.group, self.limit, self.isLocal)
     switch self.action {
-    case .timers:
-      return self.report(try await client.timers(in: group, limit: limit, isLocal: isLocal))
     case .query:
       return self.report(
         try await client.query(self.operand, in: group, limit: limit, isLocal: isLocal))
@@ -78,42 +75,6 @@ struct ApplicationSubcommand: Equatable, Sendable {
       output: self.options.format == .json
         ? JSONWriter.line { $0.member(state, self.operand) }
         : "the \(subject) \(self.operand.printable) is \(state)\n")
-  }
-
-  private func report(_ list: TimerList) -> Report {
-    guard self.options.format == .json else {
-      let failing = list.failingCount ?? 0
-      let recurs = list.timers.contains { $0.interval != nil }
-      let rows = list.timers.map { timer in
-        [timer.id, timer.due.dateText, timer.name ?? "-", timer.command]
-          + (recurs ? [timer.interval.map { Duration.nanoseconds($0).forPeople } ?? "-"] : [])
-          + (failing == 0 ? [] : ["\(timer.failureCount ?? 0)", timer.lastFailure ?? "-"])
-      }
-      let table: String = ApplicationText.table(
-        ["ID", "DUE", "NAME", "COMMAND"] + (recurs ? ["EVERY"] : [])
-          + (failing == 0 ? [] : ["FAILURES", "LAST FAILURE"]), rows,
-        counted(list.count, "timer") + (failing == 0 ? "" : ", \(failing) failing"),
-        isTruncated: list.count > rows.count)
-      return Report(output: table)
-    }
-    let json = JSONWriter.line { writer in
-      writer.member("count", list.count)
-      writer.member("failing", list.failingCount ?? 0)
-      writer.member("timers") { writer in
-        writer.array(list.timers) { writer, timer in
-          writer.object { writer in
-            writer.member("id", timer.id)
-            writer.member("name", timer.name)
-            writer.member("due", timer.due.nanoseconds)
-            writer.member("interval", timer.interval)
-            writer.member("command", timer.command)
-            writer.member("failures", timer.failureCount ?? 0)
-            writer.member("last_failure", timer.lastFailure)
-          }
-        }
-      }
-    }
-    return Report(output: json)
   }
 
   private func report(_ result: QueryRows) -> Report {

@@ -55,16 +55,12 @@ struct EffectsSubcommand: Equatable, Sendable {
     async throws(ClusterError) -> Report
   {
     let merged = Guarded(EffectList(of: [], limit: self.limit))
-    let groups: [GroupCounts.Group] = try await GroupChoice.mapAll(at: connect(address)) { name in
-      do throws(ClusterError) {
-        let list: EffectList = try await self.list(of: name, at: address, connect)
-        merged.withLock { $0.merge(list, limit: self.limit) }
-        return GroupCounts.Group(name: name, count: list.count)
-      } catch {
-        return error.kind == .notFound ? nil : GroupCounts.Group(name: name, error: error)
-      }
+    let counts: GroupCounts = try await GroupCounts(ofAllAt: connect(address)) {
+      name throws(ClusterError) in
+      let list: EffectList = try await self.list(of: name, at: address, connect)
+      merged.withLock { $0.merge(list, limit: self.limit) }
+      return list.count
     }
-    let counts = GroupCounts(groups: groups)
     let list: EffectList = merged.withLock { $0 }
     guard self.options.format == .json else {
       return counts.report(

@@ -8,25 +8,31 @@ import RaftServing
 struct RestoreSubcommand: Equatable, Sendable {
   private let path: String
   private let group: String?
+  private let resumes: Bool
   private let options: OperatorOptions
 
   init(_ arguments: Arguments) throws(UsageError) {
     self.path = arguments.operands[0]
     self.group = arguments.value("group")
+    self.resumes = arguments.has("resume")
     self.options = try OperatorOptions(arguments)
   }
 
   /// Restores the groups that do not exist, or that an earlier run has left unfilled.
   func restore() async throws(Failure) -> Report {
-    try await self.options.connectToAny { client in
+    try await self.options.connect { connect in
+      let address: String = await self.options.chooseServer(connect)
+      let client: OperatorClient = connect(address)
       let kept: [String]
-      var count: Int = 1
+      let names: [String]
       let line = ProgressLine()
       defer { line.clear() }
       do {
         kept = try await client.restoreHost(from: self.path, group: self.group) { line.show($0) }
-        if self.group == nil, !kept.isEmpty {
-          count = try await HostBackupInfo.read(self.path).groups.count
+        if let group = self.group {
+          names = [group]
+        } else {
+          names = try await HostBackupInfo.read(self.path).groups.map(\.name)
         }
       } catch let error as StorageError {
         throw BackupSubcommand.failure(error)
@@ -35,21 +41,25 @@ struct RestoreSubcommand: Equatable, Sendable {
         self.options.format == .json ? JSONWriter.line { $0.member("restored_earlier", kept) } : nil
       let earlier: String =
         "\(counted(kept.count, "group")) had been restored from this backup, and may have later writes"
-      guard kept.count < count else {
+      guard kept.count < names.count else {
         let remedy: String = "to go back to the backup again, use --group and --replace"
         return Report(
           output: json ?? "", note: "nothing is restored: \(earlier); \(remedy)", code: .failed)
       }
       let subject: String = self.group.map { "the group '\($0.printable)' is" } ?? "all groups are"
       return Report(
-        output: json ?? "\(self.path): \(subject) restored\(kept.isEmpty ? "" : "; " + earlier)\n")
+        output: json ?? "\(self.path): \(subject) restored\(kept.isEmpty ? "" : "; " + earlier)\n",
+        note: await self.settleHolds(
+          of: Array(Set(names).subtracting(kept)).sorted(), at: address, connect))
     }
   }
 
   /// Replaces one group; an interruption discards the unfinished copy.
   func replace(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let name: String = try await self.groupToReplace()
-    return try await self.options.connectToAny { client in
+    return try await self.options.connect { connect in
+      let address: String = await self.options.chooseServer(connect)
+      let client: OperatorClient = connect(address)
       let line = ProgressLine()
       defer { line.clear() }
       let work = Task {
@@ -63,11 +73,39 @@ struct RestoreSubcommand: Equatable, Sendable {
       } catch is CancellationError {
         throw Failure(stop.current ?? .interrupted, "interrupted: the group is not replaced")
       }
-      guard self.options.format != .json else {
-        return Report(output: JSONWriter.line { $0.member("replaced", name) })
-      }
-      return Report(output: "\(self.path): the group '\(name.printable)' is replaced\n")
+      return Report(
+        output: self.options.format == .json
+          ? JSONWriter.line { $0.member("replaced", name) }
+          : "\(self.path): the group '\(name.printable)' is replaced\n",
+        note: await self.settleHolds(of: [name], at: address, connect))
     }
+  }
+
+  /// Resumes the restored groups if that is wanted, and returns a note on those that may still be held.
+  private func settleHolds(
+    of names: [String], at address: String, _ connect: @escaping GroupChoice.Connect
+  ) async -> String? {
+    let held: [String] = await GroupChoice.map(names) { name in
+      do throws(ClusterError) {
+        let holds: HoldSummary? = try await GroupChoice.ask(at: address, connect) {
+          client throws(ClusterError) in
+          guard !self.resumes else {
+            return try await client.setEffects(paused: false, queue: nil, in: name)
+          }
+          return try await client.effects(in: name, limit: 0).holds
+        }.value
+        return holds == nil ? nil : name
+      } catch {
+        // A machine that is no application has neither effects nor timers, and an older server holds none.
+        return error.kind == .unsupported ? nil : name
+      }
+    }
+    guard let first = held.first else { return nil }
+    let subject: String =
+      held.count == 1 ? "the group '\(first.printable)'" : "\(held.count) groups"
+    let choice: String = held.count == 1 ? "--group \(first.printable)" : "--all-groups"
+    return "effects and timers are held in \(subject): compare the state with the outside world, "
+      + "then run 'raftctl effects resume \(address) \(choice)'"
   }
 
   /// The group that is named, or else the only one of the backup.

@@ -21,6 +21,7 @@ enum CommandText {
       case .comparison(.digest(let digest)):
         return "digest \(String(digest.value, radix: 16)) of the state at entry \(digest.index)"
       case .undoNotice: return "notice of an undo"
+      case .keyEviction: return "eviction of old keys"
       default: break
       }
       // Envelopes are not nested, however the command begins.
@@ -29,7 +30,8 @@ enum CommandText {
       let kind =
         switch envelope.body {
         case .coordination, .leaseExtension: "coordination"
-        case .command, .timer, .report, .application, .comparison, .undoNotice: "forwarded"
+        case .command, .timer, .report, .application, .comparison, .undoNotice, .keyEviction:
+          "forwarded"
         }
       let parts = [
         kind,

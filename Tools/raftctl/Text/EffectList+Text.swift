@@ -37,7 +37,7 @@ extension EffectList {
       ["ID", "FAILURES", "NEXT ATTEMPT"] + names + ["EFFECT", "LAST FAILURE"], rows,
       "\(counted(self.count, "effect")), \(self.failingCount) failing"
         + (givenUp > 0 ? ", \(givenUp) given up" : ""),
-      isTruncated: self.count > rows.count)
+      isTruncated: self.count > rows.count) + (self.holds.line ?? "")
   }
 
   /// Makes an empty name visible, and different from none.
@@ -50,6 +50,7 @@ extension EffectList {
     writer.member("count", self.count)
     writer.member("failing", self.failingCount)
     writer.member("given_up", self.givenUpCount)
+    if self.holds != nil { self.holds.writeMember(to: &writer) }
     writer.member("effects") { writer in
       writer.array(self.effects) { writer, effect in
         writer.object { writer in

@@ -2,7 +2,7 @@ import RaftCommandLine
 import RaftJSON
 import RaftService
 
-/// How many effects a subcommand has found or changed in each group, and which groups have failed.
+/// How many effects or timers a subcommand has found or changed in each group, and which groups have failed.
 struct GroupCounts {
   struct Group: Sendable {
     let name: String
@@ -51,5 +51,19 @@ struct GroupCounts {
       note: "failed in \(failed.count) of \(counted(self.groups.count, "group")): "
         + names.joined(separator: ", ") + (failed.count > names.count ? ", …" : ""),
       code: failed.contains { $0.error?.mayHaveTakenEffect == true } ? .outcomeUnknown : .failed)
+  }
+}
+
+extension GroupCounts {
+  /// Takes a count from each group of a cluster; those that are removed meanwhile are left out.
+  init(
+    ofAllAt client: OperatorClient,
+    count: @escaping @Sendable (_ group: String) async throws(ClusterError) -> Int
+  ) async throws(ClusterError) {
+    self.groups = try await GroupChoice.mapAll(at: client) { name in
+      do throws(ClusterError) { return Group(name: name, count: try await count(name)) } catch {
+        return error.kind == .notFound ? nil : Group(name: name, error: error)
+      }
+    }
   }
 }

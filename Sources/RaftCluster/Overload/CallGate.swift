@@ -1,0 +1,58 @@
+package import Raft
+import RaftConcurrency
+import Synchronization
+
+/// Counts the calls that wait for something, and rejects new ones while that is overloaded.
+///
+/// It is an ``OverloadDetector`` for calls from any thread. A call that finds few others takes no
+/// lock, and does not read the clock.
+package final class CallGate: Sendable {
+  /// Fewer calls are never rejected.
+  private static var waitingMin: Int { 3 }
+
+  private let subject: String
+  private let clock: any NodeClock
+  private let enteredCount = Atomic<Int>(0)
+  private let servedCount = Atomic<Int>(0)
+  private let abandonedCount = Atomic<Int>(0)
+  private let detector = Guarded(OverloadDetector())
+
+  /// Creates a gate whose errors name the calls by a plural, such as "queries".
+  package init(for subject: String, clock: any NodeClock) {
+    self.subject = subject
+    self.clock = clock
+  }
+
+  /// Counts a call until ``leave(isServed:)``, or throws `overloaded`.
+  package func enter(within limit: Duration) throws(ClusterError) {
+    let served: Int = self.servedCount.load(ordering: .relaxed)
+    let left: Int = served + self.abandonedCount.load(ordering: .relaxed)
+    let waiting: Int = self.enteredCount.wrappingAdd(1, ordering: .relaxed).oldValue - left
+    guard waiting >= Self.waitingMin else { return }
+    let now: Instant = self.clock.now()
+    let isAdmitted: Bool = self.detector.withLock { detector in
+      detector.admits(within: limit, at: now) { self.counts }
+    }
+    guard !isAdmitted else { return }
+    self.leave(isServed: false)
+    throw .busy(with: self.subject)
+  }
+
+  /// Stops counting a call.
+  ///
+  /// - Parameter isServed: `false` if it has ended without its turn, as after a timeout.
+  package func leave(isServed: Bool) {
+    if isServed {
+      self.servedCount.wrappingAdd(1, ordering: .relaxed)
+    } else {
+      self.abandonedCount.wrappingAdd(1, ordering: .relaxed)
+    }
+  }
+
+  /// The counts without the call that is entering.
+  private var counts: OverloadDetector.Counts {
+    let entered: Int = self.enteredCount.load(ordering: .relaxed) - 1
+    let served: Int = self.servedCount.load(ordering: .relaxed)
+    return (max(entered - served - self.abandonedCount.load(ordering: .relaxed), 0), served)
+  }
+}
