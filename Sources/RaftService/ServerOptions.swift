@@ -83,7 +83,8 @@ public struct ServerOptions: Sendable {
   /// How long the cluster remembers the idempotency keys that callers choose; default one day.
   ///
   /// Beyond a tenth of ``keyCountMax`` such keys, on a server or in all groups of a host, the oldest
-  /// that have outlived ``keyLifetime`` are dropped. A retry with such a key is applied again.
+  /// that have outlived ``keyLifetime`` are dropped. A retry with such a key is applied again. Give all
+  /// servers the same value.
   public var keyRetention: Duration = .seconds(86_400)
   /// How many idempotency keys a cluster, or each group of a host, keeps: 1 to 100 million.
   ///

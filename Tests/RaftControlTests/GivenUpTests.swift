@@ -35,7 +35,13 @@ private struct Post: ReplicatedState {
     }
   }
 
-  static let operations: Operations<Post> = ["send": Send.self]
+  struct Plan: ReplicatedOperation {
+    func apply(to post: inout Post, in step: Step<Post>) {
+      step.schedule(self, after: .seconds(3600))
+    }
+  }
+
+  static let operations: Operations<Post> = ["send": Send.self, "plan": Plan.self]
 }
 
 #if SQLite
@@ -161,6 +167,38 @@ struct GivenUpTests {
     try await Self.operate(StoredPost.Send.self) { StoredPost.Machine(in: $0) }
   }
   #endif
+
+  @Test("Effects are paused and resumed by queue, by group, and in all groups")
+  func pauses() async throws {
+    try await LoopbackCluster<RaftHost<Post>>.run(addresses: 1) { cluster in
+      let hosts: [RaftHost<Post>] = try await cluster.startHosts { _ in
+        Post()
+      } configure: {
+        $0.server.allowsOperators = true
+      }
+      let address: String = cluster.addresses[0]
+      for name in ["a", "b"] {
+        try await hosts[0].createGroup(name, within: Self.limit)
+        try await hosts[0].group(name, within: Self.limit).write(Post.Plan(), within: Self.limit)
+      }
+      func output(_ words: String...) async throws -> String {
+        try await Self.effects(words, at: address).output
+      }
+      #expect(
+        try await output("pause", "--group", "a", "--queue", "mail")
+          == "the effects of 1 queue are paused; paused queues: 'mail'\n")
+      #expect(try await Self.json("--group", "a", at: address)["held"]?["queues"] == ["mail"])
+      #expect(try await output("pause", "--all-groups") == "effects are held in 2 of 2 groups\n")
+      #expect(try await output("--group", "b").contains("all effects are paused"))
+      #expect(try await output("resume", "--group", "b") == "nothing is held\n")
+      #expect(try await output("resume", "--all-groups") == "effects are held in 0 of 2 groups\n")
+
+      let words: [String] = ["timers", address, "--all-groups", "--format", "json"]
+      let timers = try JSON(
+        parsing: await Invocation(words + ["--timeout", "60"]).perform().output)
+      #expect(timers["count"] == 2 && timers["groups"]?[1]?["name"] == "b")
+    }
+  }
 
   @Test("All groups are reached through any host, and one that is down is named")
   func groups() async throws {

@@ -55,6 +55,9 @@ struct PendingWork<Kind: Journal, Holder: TestedHolder<Kind.Machine>> {
       for round in self.rounds {
         try await Kind.write(Entry(round.rawValue, .cancellation), key: nil, at: replicas[0])
       }
+      if self.reopened.isRestored, replicas[0].forwarding.application != nil {
+        try await replicas[0].replica.application.resumeEffects(in: nil, within: .seconds(10))
+      }
       for actions in replicas.compactMap({ $0 as? any Actions }) {
         let handler = self.cluster.task { [cluster] in
           try await actions.perform { effect, id in

@@ -154,6 +154,7 @@ struct KeyTests {
   func idle() async throws {
     try await TestCluster.run(Entries()) {
       $1.keyLifetime = .milliseconds(500)
+      $1.keyRetention = .zero
     } body: { cluster in
       for round in 0..<2 {
         try await withThrowingTaskGroup(of: Void.self) { writers in
@@ -200,6 +201,7 @@ struct KeyTests {
   func hostIdle() async throws {
     try await Hosts.with {
       $0.server.keyLifetime = .seconds(3)
+      $0.server.keyRetention = .zero
     } body: { hosts in
       try await hosts[1].createGroup("a")
       try await hosts.write(1, to: "a", at: 1, key: "1")

@@ -86,7 +86,10 @@ struct WritingTests {
       node.triggers.buildSnapshot()
       try await node.wait(for: .snapshot(atLeast: applied.index), within: .seconds(30))
       try await cluster.stop(3)
-      try await cluster.start(3) { $0.keyLifetime = .nanoseconds(1) }
+      try await cluster.start(3) {
+        $0.keyLifetime = .nanoseconds(1)
+        $0.keyRetention = .zero
+      }
       #expect(try await cluster[3].write(5, key: "order") == 1)
       for response in 2...3 {
         #expect(try await cluster[3].write(8, key: "brief") == response)

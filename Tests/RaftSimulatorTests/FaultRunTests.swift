@@ -134,7 +134,7 @@ struct FaultRunTests {
   func episodes(sqlite: Bool) async {
     let report: String = await Self.run(
       [], with: [.hosts, .effects] + (sqlite ? [.sqlite] : []),
-      episodes: [.handover, .outcomes, .tenant])
+      episodes: [.handover, .outcomes, .tenant, .pause])
     #expect(report.contains("the tenant is restored"))
   }
 
@@ -162,10 +162,16 @@ struct CarelessEpisodeTests {
   }
 }
 
+@Suite("The episode of retries after hours", .timeLimit(.minutes(30)))
+struct LateRetryEpisodeTests {
+  @Test("No write is applied twice")
+  func retries() async throws { try await LateRetryCluster<Journal>.run(of: FaultRun(seed: 1)) }
+}
+
 @Suite("The episodes of a fault run on the real clock", .realTime, .timeLimit(.minutes(5)))
 struct SoloEpisodeTests {
   @Test(
-    "Slow timers, blocked handlers and a dead receiver hold up nothing else",
+    "Slow timers, blocked handlers, a dead receiver and a burst hold up nothing else",
     arguments: Episode.allCases.filter(\.isSolo))
   func episodes(episode: Episode) async throws {
     try await SoloServer<Journal>.run(episode, of: FaultRun(seed: 1), logger: NodeLogger { _ in })

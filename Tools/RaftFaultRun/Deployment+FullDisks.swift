@@ -16,6 +16,7 @@ extension Deployment {
       // In memory, no timer of the journal fires without room, so they keep their order.
       guard self.plan.usesSQLite else { continue }
       load.history.withLock { $0.numbersOnFullDisks.append($0.highestSeen..<Int.max) }
+      load.receiver.history.withLock { $0.hadFullDatabases = true }
     }
   }
 

@@ -21,6 +21,7 @@ extension Deployment {
     for load in self.loads { load.receiver.history.withLock { $0.noteRestore() } }
     (self.machines.backupToRestore, self.lostIncarnations) = (path, [:])
     try await self.form()
+    for load in self.loads { try await self.resumeEffects(of: load.group) }
     var laterEffects: [[Substring]] = []
     for (index, load) in self.loads.enumerated() {
       let (access, before) = (self.accesses[index], backup.before[index])

@@ -137,6 +137,10 @@ package struct FaultRun: Sendable, CustomStringConvertible {
         report("episode \(Episode.carelessness), on a cluster of its own")
         try await CarelessCluster.run(of: self)
       }
+      if self.episodes.contains(.lateRetries) {
+        report("episode \(Episode.lateRetries), on a cluster of its own")
+        try await LateRetryCluster<Machine>.run(of: self)
+      }
       if self.uses(.hosts) {
         try await Deployment<RaftHost<Machine>>.run(self, showsLogs, report)
       } else {

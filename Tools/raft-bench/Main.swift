@@ -45,6 +45,8 @@ enum Main {
       self.perform(bench.run)
     case .effects(let bench):
       self.perform(bench.run)
+    case .overload(let bench):
+      self.perform(bench.run)
     case .state(let bench):
       self.perform(bench.run)
     case .groups(let bench):

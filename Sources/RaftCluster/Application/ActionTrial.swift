@@ -4,18 +4,23 @@ import RaftConcurrency
 /// Finds out which actions operations in memory would ask for, by applying them to a copy of the state.
 ///
 /// ``Admission`` needs that while a queue of side effects is full. The first change of a copy
-/// duplicates the collection that it touches, and writes wait meanwhile. Slow trials are therefore
-/// spaced out, so that they take at most a tenth of the time.
+/// duplicates the collection that it touches, and writes wait meanwhile. After a slow trial, further
+/// ones therefore go on with its copy, so that copying takes at most a tenth of the time. That copy
+/// is a little out of date, which can only admit or reject a command wrongly.
 final class ActionTrial<Machine: StateMachine>: Sendable {
-  private typealias Apply = @Sendable (Machine, [Machine.Command], ApplyContext) -> [Action]
+  /// When a timer is due, and the outcome that it gets as a completion.
+  typealias Timer = (due: Timestamp, outcome: (any Sendable)?)
+  private typealias Apply = @Sendable (inout Machine, Machine.Command, ApplyContext) -> Void
 
   /// A shorter trial costs about as much as the write itself.
   private static var freeTimeMax: Duration { .milliseconds(2) }
 
+  /// Rejects trials that come faster than they can be made.
+  let gate: CallGate
   private let apply: Apply
   private let clock: any NodeClock
-  /// No trial begins before this time.
-  private let nextStart = Guarded(Instant(nanoseconds: .min))
+  /// The copy of a slow trial; only the holder of the machine uses it.
+  private let keptCopy = Guarded<(machine: Machine?, end: Instant)>((nil, .distantFuture))
 
   /// `nil` unless the machine is a ``ReplicatedState`` whose copies share no objects.
   init?(on clock: any NodeClock) {
@@ -24,41 +29,57 @@ final class ActionTrial<Machine: StateMachine>: Sendable {
     else { return nil }
     self.apply = state.trial(of: Machine.self)
     self.clock = clock
+    self.gate = CallGate(for: "writes beside a full queue of effects", clock: clock)
   }
 
-  /// Returns the actions of the commands of one call; `nil` if no trial may run now.
-  ///
-  /// The caller must hold the machine.
+  /// Returns the actions of the commands of one call; the caller must hold the machine.
   func actions(
-    of commands: [Machine.Command], on machine: Machine, at time: Timestamp, version: Int
-  )
-    -> [Action]?
-  {
+    of commands: [Machine.Command], asTimer timer: Timer?, on machine: Machine, at time: Timestamp,
+    version: Int
+  ) -> [Action] {
     let start: Instant = self.clock.now()
-    guard self.nextStart.withLock({ $0 <= start }) else { return nil }
     let buffer = ActionBuffer(for: Machine.self)
     buffer.isEvaluating = true
+    buffer.timer = timer
     let context = ApplyContext(
       logID: LogID(leader: Vote.initial.leader, index: 0), timestamp: time,
       version: commands.reduce(version) { max($0, Machine.version(of: $1)) }, featureLevel: 3,
       actions: buffer)
-    let actions: [Action] = self.apply(machine, commands, context)
-    let duration: Duration = self.clock.now() - start
-    if duration > Self.freeTimeMax { self.nextStart.withLock { $0 = start + duration * 10 } }
+    var kept: Machine? = self.keptCopy.withLock { $0.machine.take() }
+    let isNew: Bool = kept == nil
+    var copy: Machine = kept.take() ?? machine
+    let actions: [Action] = commands.flatMap { command -> [Action] in
+      self.apply(&copy, command, context)
+      return buffer.take().actions
+    }
+    let now: Instant = self.clock.now()
+    if isNew, now - start > Self.freeTimeMax {
+      self.keep(copy, until: start + (now - start) * 10)
+    } else if !isNew {
+      self.keptCopy.withLock { if now < $0.end { $0.machine = copy } }
+    }
     return actions
+  }
+
+  private func keep(_ copy: Machine, until end: Instant) {
+    self.keptCopy.withLock { $0 = (copy, end) }
+    Task(executorPreference: self.clock.taskExecutor) {
+      await self.clock.sleep(until: end)
+      self.keptCopy.withLock { if $0.end == end { $0 = (nil, Instant(nanoseconds: .min)) } }
+    }
   }
 }
 
 extension ReplicatedState {
-  /// Returns the function that applies commands to a copy; `Machine` must be `Self`.
+  /// Returns the function that applies a command; `Machine` must be `Self`.
   fileprivate static func trial<Machine: StateMachine>(of _: Machine.Type)
-    -> @Sendable (Machine, [Machine.Command], ApplyContext) -> [Action]
+    -> @Sendable (inout Machine, Machine.Command, ApplyContext) -> Void
   {
-    { machine, commands, context in
-      var copy: Self = unwrap(machine, as: Self.self)
-      return commands.flatMap { command -> [Action] in
-        _ = try? copy.apply(unwrap(command, as: AnyOperation<Self>.self), in: context)
-        return context.actions?.take().actions ?? []
+    { machine, command, context in
+      withUnsafeMutablePointer(to: &machine) { pointer in
+        pointer.withMemoryRebound(to: Self.self, capacity: 1) { state in
+          _ = try? state.pointee.apply(unwrap(command, as: AnyOperation<Self>.self), in: context)
+        }
       }
     }
   }
@@ -68,23 +89,33 @@ extension Forwarding {
   /// Returns the error for commands on which ``Admission`` has this verdict; `nil` if they may enter the log.
   func rejection(
     of commands: [Machine.Command], after verdict: Admission.Verdict, until deadline: Deadline
-  )
-    async -> ClusterError?
-  {
+  ) async -> ClusterError? {
     switch verdict {
     case .admitted: return nil
     case .rejected(let error): return error
     case .dependsOnQueues: break
     }
     guard self.runsCommandsOnEveryReplica else { return nil }
-    guard let trial, let application else { return .fullBacklog }
-    let (time, version): (Timestamp, Int) = (self.now, self.node.metrics.machineVersion)
-    let actions: [Action]?? = try? await self.node.read(.local, retryingFor: deadline.remaining) {
-      trial.actions(of: commands, on: $0, at: time, version: version)
-    }
-    guard case let actions?? = actions, !application.addsToFullQueue(actions) else {
+    do {
+      try await self.checkQueues(of: commands, asTimer: nil, within: deadline.remaining)
+      return nil
+    } catch {
       return .fullBacklog
     }
-    return nil
+  }
+
+  /// Throws unless a trial shows that the commands add to no full queue.
+  func checkQueues(
+    of commands: [Machine.Command], asTimer timer: ActionTrial<Machine>.Timer?,
+    within limit: Duration
+  ) async throws(ClusterError) {
+    guard let trial, let application else { throw .fullBacklog }
+    let (time, version): (Timestamp, Int) = (self.now, self.node.metrics.machineVersion)
+    let actions: [Action] = try await self.node.read(
+      .local, retryingFor: limit, through: timer == nil ? trial.gate : nil
+    ) {
+      trial.actions(of: commands, asTimer: timer, on: $0, at: time, version: version)
+    }
+    if application.addsToFullQueue(actions) { throw .fullBacklog }
   }
 }

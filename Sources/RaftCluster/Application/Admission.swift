@@ -14,7 +14,8 @@ import RaftCoordination
 /// One name can stand for many queues of effects, and a receiver that is down must stop only its own.
 /// So the backlog can grow to twice its limit, but a queue is *full* once it holds as much as is left
 /// of that. Between the two limits, a command's queues decide if they can be found out: on SQLite the
-/// leader rolls the command back, and in memory it is first tried on a copy (``ActionTrial``).
+/// leader rolls the command back, and in memory it is first tried on a copy (``ActionTrial``). A timer
+/// is checked in that way only if its name is known to use other queues too. Otherwise it just waits.
 ///
 /// Admission decides only what enters the log, never what an entry does. So replicas need not agree
 /// on it, and commands that are already in flight may exceed a limit.
@@ -29,8 +30,16 @@ struct Admission: Sendable {
     var isAdmitted: Bool { if case .admitted = self { true } else { false } }
   }
 
-  /// The names of the commands that added to a queue that was at least half full.
-  var effectCommands: Set<String> = []
+  /// To which queues the commands with one name have added; `nil` stands for effects without a queue.
+  struct QueueUse {
+    /// Those that were at least half full at the time.
+    var longQueues: Set<String?> = []
+    /// Whether they have added to a short queue too.
+    var usesOthers: Bool = false
+  }
+
+  /// The commands that added to a long queue, or added effects while the host was short of memory, by name.
+  var effectCommands: [String: QueueUse] = [:]
   /// The names of the commands that added timers while at least half of their limit was in use.
   var timerCommands: Set<String> = []
   /// The names of the commands that added timers or effects while the host was short of memory for them.
@@ -47,36 +56,55 @@ extension ApplicationService {
   /// The size of the unconfirmed actions above which all writes are rejected.
   private static let unconfirmedBytesMax: Int = 64 << 20
 
-  /// How many more side effects fit into the backlog; zero or negative if it is full.
-  var effectRoom: Int { max(self.limits.effectCountMax, 1) - self.read { $0.effectLoad } }
+  /// The load up to which timers ask for side effects while the host is short of memory, so that they still go on.
+  private static var scarceLoadMax: Int { 16 }
+
+  /// How many more side effects timers may ask for; zero or negative if the backlog is full.
+  var effectRoom: Int {
+    self.read { state in
+      let loadMax: Int = max(self.limits.effectCountMax, 1)
+      let isScarce: Bool = self.isShortOfMemory(state.pendingMemory)
+      return (isScarce ? min(loadMax, Self.scarceLoadMax) : loadMax) - state.effectLoad
+    }
+  }
 
   /// Remembers a command's name if it adds to a queue that is at least half full, or to a host that is.
   func noteEffects(in actions: [Action], of name: () -> String?) {
     let load: Int = actions.reduce(0) { $0 + $1.effectLoad }
     guard load > 0 else { return }
-    let (fillsQueue, fillsHost): (Bool, Bool) = self.read { state in
-      let room: Int = self.queueRoom(in: state) - load
-      let fills: Bool = actions.contains { action in
-        action.effectLoad > 0 && 3 * (state.load(ofQueueOf: action) + load) >= room
+    let (longQueues, isBacklogLong, fillsHost): ([String?], Bool, Bool) = self.read { state in
+      let long: [Action] = actions.filter {
+        $0.effectLoad > 0 && self.isLong($0.queue, adding: load, in: state)
       }
-      return (fills, self.isShortOfMemory(2 * state.pendingMemory))
+      return (
+        long.map(\.queue), 2 * state.effectLoad >= self.limits.effectCountMax,
+        self.isShortOfMemory(2 * state.pendingMemory)
+      )
     }
-    guard fillsQueue || fillsHost, let name = name() else { return }
+    guard !longQueues.isEmpty || isBacklogLong || fillsHost, let name = name() else { return }
+    let usesOthers: Bool = actions.count { $0.effectLoad > 0 } > longQueues.count
     self.admission.withLock { admission in
-      if fillsQueue { admission.effectCommands.insert(name) }
+      admission.effectCommands[name, default: .init()].longQueues.formUnion(longQueues)
+      if usesOthers { admission.effectCommands[name]?.usesOthers = true }
       if fillsHost { admission.memoryCommands.insert(name) }
     }
   }
 
-  /// Returns whether commands with this name are held back while the backlog is full.
-  func asksForEffects(_ name: String) -> Bool {
-    self.admission.withLock { $0.effectCommands.contains(name) }
+  /// Decides on the timers with this name while there is no ``effectRoom``.
+  func verdict(onTimersNamed name: String) -> Admission.Verdict {
+    guard let use = self.admission.withLock({ $0.effectCommands[name] }) else { return .admitted }
+    return self.read { state in
+      if self.isShortOfMemory(state.pendingMemory) { return .rejected(.fullBacklog) }
+      guard use.longQueues.contains(where: { self.isLong($0, in: state) }) else { return .admitted }
+      return use.usesOthers && self.queueRoom(in: state) > 0
+        ? .dependsOnQueues : .rejected(.fullBacklog)
+    }
   }
 
   /// Forgets which commands request side effects; it is called once the backlog has shrunk.
   func forgetWhatAsksForEffects() {
     self.admission.withLock { admission in
-      admission.effectCommands = []
+      admission.effectCommands = [:]
       admission.exemptCommands = []
     }
   }
@@ -138,13 +166,26 @@ extension ApplicationService {
   func addsToFullQueue(_ actions: [Action]) -> Bool {
     self.read { state in
       let room: Int = self.queueRoom(in: state)
-      return actions.contains { $0.effectLoad > 0 && state.load(ofQueueOf: $0) >= room }
+      return actions.contains { $0.effectLoad > 0 && state.load(of: $0.queue) >= room }
     }
   }
 
   /// Returns whether a command that only the leader runs is rolled back if it adds to a full queue.
   func checksQueues(of name: () -> String) -> Bool {
     self.effectRoom <= 0 && !self.knows([name()], as: \.exemptCommands)
+  }
+
+  /// Returns whether a timer fails if it adds to a full queue.
+  func checksQueues(ofTimer name: () -> String) -> Bool {
+    guard self.effectRoom <= 0, case .dependsOnQueues = self.verdict(onTimersNamed: name()) else {
+      return false
+    }
+    return true
+  }
+
+  /// Returns whether a queue is at least half full with this further load.
+  private func isLong(_ queue: String?, adding load: Int = 0, in state: ApplicationState) -> Bool {
+    3 * (state.load(of: queue) + load) >= max(self.queueRoom(in: state) - load, 1)
   }
 
   /// What is left of twice the limit of the backlog; a queue with that load is full.
@@ -170,8 +211,11 @@ extension ApplicationService {
     -> Admission.Verdict
   {
     let isOfHandler: Bool = Self.isInHandler.get()
+    let queues: [String?] = self.admission.withLock { admission in
+      Set(names).flatMap { admission.effectCommands[$0]?.longQueues ?? [] }
+    }
+    let isSuspect: Bool = self.read { state in queues.contains { self.isLong($0, in: state) } }
     return self.admission.withLock { admission in
-      let isSuspect: Bool = !admission.effectCommands.isDisjoint(with: names)
       let isEarly: Bool = !areOfClient && admission.startupAllowance >= names.count
       if isOfHandler || isEarly {
         if isSuspect, !isOfHandler { admission.startupAllowance -= names.count }
@@ -193,9 +237,9 @@ extension ClusterError {
 }
 
 extension ApplicationState {
-  /// Returns the load of the queue to which an action adds, with the unconfirmed effects of that queue.
-  fileprivate func load(ofQueueOf action: Action) -> Int {
-    self.pending.unfinished[action.queue] + self.unconfirmed.effectLoads[action.queue]
+  /// Returns the load of a queue, with its unconfirmed effects.
+  fileprivate func load(of queue: String?) -> Int {
+    self.pending.unfinished[queue] + self.unconfirmed.effectLoads[queue]
   }
 
   /// Returns by how much the actions would raise ``timerLoad``; negative if they would lower it.

@@ -342,7 +342,10 @@ package final class ApplicationService: Sendable {
   }
 
   /// Notes that the following entries are those of this leadership.
-  func reach(_ leadership: LeaderID) { self.state.withLock { $0.reached = leadership } }
+  func reach(_ leadership: LeaderID) {
+    let former: LeaderID? = self.state.withLock { exchange(&$0.reached, with: leadership) }
+    if former != leadership { self.logHold() }
+  }
 
   /// Applies a confirmation, and reports if this replica's own run requested different actions.
   private func apply(_ confirmation: Confirmation) throws(ClusterError) {
@@ -452,7 +455,15 @@ package final class ApplicationService: Sendable {
     }
     self.noteConfirming(replicated.confirmed != nil)
     self.mistakes.reportUndecodable(replicated.pendingActions)
-    guard replicated.holds.isAfterRestore else { return }
+  }
+
+  /// Lets a leader say that a restore holds its work, once it has applied all earlier entries.
+  private func logHold() {
+    let isHeld: Bool = self.state.withLock { state in
+      state.replicated.holds.isAfterRestore && state.leadership != nil
+        && state.leadership == state.reached
+    }
+    guard isHeld else { return }
     let remedy: String =
       "compare the state with the outside world, then run 'raftctl effects resume'"
     self.log(.warning, "effects and timers are held since a restore", ["remedy": remedy])
@@ -464,6 +475,7 @@ package final class ApplicationService: Sendable {
       state.leadership = state.closed == nil ? leadership : nil
       return [.timerTask]
     }
+    self.logHold()
   }
 
   /// Ends the ``TimerTask`` for good, and fails subscribers once they have read the buffered

@@ -98,8 +98,8 @@ extension ApplicationRunner {
   package func resumeEffects(in queue: String?, within limit: Duration) async throws(ClusterError) {
     let deadline: Deadline = self.node.clock.deadline(in: limit)
     let application: ApplicationService = try await self.current(within: limit)
-    // Older members cannot read the entry, and a cluster with such members has no holds.
-    guard application.holds != nil else { return }
+    // Release 0.7.0 cannot read the entry. After a rollback to it, only some replicas may have a hold.
+    if application.holds == nil, await !self.forwarding.versions.isLackedByNone(.holds) { return }
     _ = try await self.write(.resume(queue: queue), of: application, until: deadline)
   }
 }

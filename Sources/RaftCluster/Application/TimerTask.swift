@@ -247,8 +247,10 @@ struct TimerTask<Machine: StateMachine> {
     }
     if room <= 0, let last = due.last?.key {
       due.removeAll { [application] timer in
-        let name: String? = try? buffer.name(of: PayloadReader(timer.value.command))
-        return name.map(application.asksForEffects) ?? false
+        guard let name = try? buffer.name(of: PayloadReader(timer.value.command)),
+          case .rejected = application.verdict(onTimersNamed: name)
+        else { return false }
+        return true
       }
       if due.isEmpty {
         self.waiting = (last, self.waiting?.since ?? self.clock.now())
@@ -393,6 +395,10 @@ struct TimerTask<Machine: StateMachine> {
         let command: Machine.Command = try self.command(of: timer, fatal: fatal)
         if isPaced, !hasDiskRoom, !self.mayUseReserve(timer, command) {
           throw ClusterError(.storageFull, ApplicationState.TimerFailure.noRoom)
+        }
+        if isPaced, self.application.checksQueues(ofTimer: { commandName(of: command) }) {
+          try await self.runner.forwarding.checkQueues(
+            of: [command], asTimer: (due.time, timer.outcome), within: .seconds(10))
         }
         let needed: Int = Machine.version(of: command)
         guard batch.isEmpty || max(needed, inForce) == max(version, inForce) else { break }

@@ -373,14 +373,17 @@ final class WriteEvaluator {
     }
     // Only the leader runs commands, so only it learns which of them add effects or timers. It has
     // already checked its own writes, and checks those of other servers here.
-    if envelope.origin != 0, let application = self.applier.application {
+    if let application = self.applier.application {
       func name() -> String { (try? application.buffer.name(of: command)) ?? "" }
-      if envelope.origin != self.applier.outbox.origin,
+      if envelope.origin != 0, envelope.origin != self.applier.outbox.origin,
         case .rejected(let error) = application.verdict(areOfClient: true, on: { [name()] })
       {
         return failure(error)
       }
-      application.buffer.checksQueues = application.checksQueues(of: name)
+      application.buffer.checksQueues =
+        envelope.timer == nil
+        ? envelope.origin != 0 && application.checksQueues(of: name)
+        : application.checksQueues(ofTimer: name)
     }
     defer { context.actions?.checksQueues = false }
     let response: [UInt8]

@@ -15,7 +15,8 @@ import Raft
 /// too long already, so that the queue is short when the overload ends.
 ///
 /// Callers that wait for each response before their next call fill the queue once, and are never
-/// rejected. The detector forgets its evidence whenever the queue is short.
+/// rejected. The detector forgets its evidence whenever the queue is short, or has settled
+/// at a wait of less than a second.
 struct OverloadDetector: Sendable {
   /// The length of a queue, and how many calls it has served since it was created.
   typealias Counts = (waiting: Int, served: Int)
@@ -24,6 +25,8 @@ struct OverloadDetector: Sendable {
   private static var growthsMax: Int { 3 }
   /// The longest wait of a call that is admitted while others are rejected.
   private static var waitMax: Duration { .seconds(1) }
+  /// A queue has settled if it has not grown for this long.
+  private static var settlingTime: Duration { .seconds(3) }
   /// So many periods' work is always admitted, since a call may need that long without any queue.
   private static var periodsAdmitted: Int { 3 }
 
@@ -35,6 +38,7 @@ struct OverloadDetector: Sendable {
   private var rates: (last: Double, previous: Double) = (0, 0)
   private var growthCount: Int = 0
   private var lengthAtGrowth: Int = 0
+  private var lastGrowth = Instant(nanoseconds: .min / 2)
   /// Until when the last rejection counts as recent.
   private var sheddingEnd = Instant(nanoseconds: .min)
 
@@ -81,6 +85,11 @@ struct OverloadDetector: Sendable {
     } else if counts.waiting > self.lengthAtGrowth + self.periodCount {
       self.growthCount += 1
       self.lengthAtGrowth = counts.waiting
+      self.lastGrowth = now
+    } else if now >= max(self.lastGrowth + Self.settlingTime, self.sheddingEnd),
+      Double(counts.waiting) < self.rates.last * (Self.waitMax / .seconds(1))
+    {
+      self.growthCount = 0
     }
   }
 }

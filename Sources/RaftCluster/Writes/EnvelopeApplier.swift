@@ -96,6 +96,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     let keys = self.state.keys
     self.gauge.keysMax.store(keys.keysMax ?? 0, ordering: .relaxed)
     self.gauge.byteCount.store(keys.snapshotByteCount, ordering: .relaxed)
+    self.gauge.largeBytes.store(keys.largeBytes, ordering: .relaxed)
     let wasEmpty = self.gauge.count.load(ordering: .relaxed) == 0
     self.gauge.count.store(keys.count, ordering: .relaxed)
     if wasEmpty, keys.count > 0 { self.onKeys() }

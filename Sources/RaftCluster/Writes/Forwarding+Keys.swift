@@ -27,7 +27,7 @@ extension Forwarding {
   ///
   /// Release 0.7.0 evicts no keys, so beside it a long lifetime could fill the table.
   func lifetime(ofKey text: String) -> UInt64 {
-    guard let keys, text.utf8.first != WriteEnvelope.Key.generatedMark,
+    guard let keys, !WriteEnvelope.Key.isGenerated(text),
       !self.versions.isKnownToLack(.keyEvictions)
     else { return self.keyLifetime }
     return max(self.keyLifetime, UInt64(clamping: keys.retention.nanoseconds))
@@ -82,6 +82,7 @@ extension Forwarding {
       // Keys with a shorter lifetime may come meanwhile, and a flood may become old enough to evict.
       await clock.sleep(for: min(wait, .seconds(600), .nanoseconds(self.keyLifetime)) + pause)
       let isFlooded: Bool = await self.evictKeys(within: pause)
+      await self.discardOldResponses()
       guard var release = await self.removeExpiredKeys() else { return }
       if release <= max(self.now, clock.timestamp()), self.node.isLeader {
         try? await self.writeNothing(version: 1, within: pause)
@@ -90,6 +91,19 @@ extension Forwarding {
       }
       let now = max(self.now, clock.timestamp())
       wait = isFlooded ? .zero : .nanoseconds(max(release, now).nanoseconds - now.nanoseconds)
+    }
+  }
+
+  /// Keeps the large responses of all tables of a host within their total, as far as they have outlived `keyLifetime`.
+  private func discardOldResponses() async {
+    let lifetime = Duration.nanoseconds(self.keyLifetime)
+    guard let keys, keys.retention > lifetime else { return }
+    let expiries: ClosedRange<Timestamp> =
+      self.now + lifetime...self.now + max(keys.retention - lifetime, lifetime)
+    _ = try? await self.node.inspect { _ in
+      let bytesMax: Int = keys.largeBytesMax(for: self.applier.gauge)
+      self.applier.state.keys.discardResponses(beyond: bytesMax, expiringIn: expiries)
+      self.applier.measureKeys()
     }
   }
 

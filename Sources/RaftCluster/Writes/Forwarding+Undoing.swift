@@ -5,8 +5,8 @@ import RaftConcurrency
 //
 // Release 0.7.0 keeps what such an operation has changed, and only 1000 dead letters. Its entries must keep that
 // meaning. So the rules begin with a membership, which the leader appends before a write once all replicas have them.
-// That release ignores the membership's flag, so a cluster can still return to it. Whenever a rule has made a
-// difference, an entry follows at which that release pauses.
+// That release ignores the membership's flag, so a cluster can still return to it. Whenever a rule has given
+// another state, an entry follows at which that release pauses.
 extension Forwarding {
   /// Whether the leader should find out if the rule can begin.
   var mayBeginUndoing: Bool {

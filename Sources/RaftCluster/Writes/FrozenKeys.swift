@@ -4,7 +4,7 @@ import RaftCollections
 /// The keys at one position of the log.
 struct FrozenKeys: Sendable {
   let pages: [KeyPage]
-  let large: SortedMap<KeyTable.Expiry, KeyTable.Record>
+  let large: SortedMap<KeyTable.Age, KeyTable.Record>
   let now: UInt64
   let keysMax: Int?
 
@@ -27,7 +27,7 @@ struct FrozenKeys: Sendable {
     defer { withExtendedLifetime(page) {} }
     let (entry, end) = page.entry(at: offset)
     guard entry.expiry.time > self.now else { return end }
-    let large = entry.response.isEmpty ? self.large[entry.expiry]?.response ?? [] : []
+    let large = entry.response.isEmpty ? self.large[KeyTable.Age(entry.expiry)]?.response ?? [] : []
     piece.write(UInt32(entry.key.count))
     piece.write(entry.key)
     piece.write(entry.expiry.time)

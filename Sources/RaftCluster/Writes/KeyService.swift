@@ -12,6 +12,8 @@ package final class KeyService: Sendable {
     let keysMax = Atomic(0)
     /// How many of the keys are retained beyond their lifetime, as of the sweeper's last visit.
     let retainedCount = Atomic(0)
+    /// The size of its large responses.
+    let largeBytes = Atomic(0)
   }
 
   private struct State {
@@ -50,18 +52,25 @@ package final class KeyService: Sendable {
     }
   }
 
-  /// How many keys this table may retain beyond their lifetime.
-  ///
-  /// All tables share a tenth of the limit. Each gets what the others leave, and at least an equal part.
+  /// How many keys this table may retain beyond their lifetime; all tables share a tenth of the limit.
   func retainedCountMax(for table: Gauge) -> Int {
-    let total: Int = max(self.keysMax / 10, 1)
-    let own: Int = table.retainedCount.load(ordering: .relaxed)
+    self.share(of: max(self.keysMax / 10, 1), for: table) {
+      $0.retainedCount.load(ordering: .relaxed)
+    }
+  }
+
+  /// How many bytes of large responses this table may retain; all tables share 128 MiB.
+  func largeBytesMax(for table: Gauge) -> Int {
+    self.share(of: 128 << 20, for: table) { $0.largeBytes.load(ordering: .relaxed) }
+  }
+
+  /// Each table gets what the others leave of a total, and at least an equal part.
+  private func share(of total: Int, for table: Gauge, use: (Gauge) -> Int) -> Int {
+    let own: Int = use(table)
     return self.state.withLock { state in
       let part: Int = total / max(state.gauges.count, 1)
       guard own > part else { return part }
-      let all: Int = state.gauges.values.reduce(0) {
-        $0 + $1.retainedCount.load(ordering: .relaxed)
-      }
+      let all: Int = state.gauges.values.reduce(0) { $0 + use($1) }
       return max(total - (all - own), part)
     }
   }

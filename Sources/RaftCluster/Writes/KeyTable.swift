@@ -29,6 +29,17 @@ final class KeyTable: @unchecked Sendable {
     }
   }
 
+  /// Orders records by the age of their writes, whatever their lifetimes are.
+  struct Age: Comparable, Sendable {
+    let expiry: Expiry
+
+    init(_ expiry: Expiry) { self.expiry = expiry }
+
+    static func < (left: Age, right: Age) -> Bool {
+      (left.expiry.index, left.expiry.time) < (right.expiry.index, right.expiry.time)
+    }
+  }
+
   /// Pages whose records expire in order; there are several if keys differ in their lifetimes.
   private struct Lane {
     var pages = Deque<Int>()
@@ -59,8 +70,8 @@ final class KeyTable: @unchecked Sendable {
   /// The pages by their numbers, and the numbers that are free.
   private var pages: [KeyPage?] = []
   private var freePages: [Int] = []
-  private var large = SortedMap<Expiry, Record>()
-  private var largeBytes = 0
+  private var large = SortedMap<Age, Record>()
+  private(set) var largeBytes = 0
   /// The bytes of the keys and small responses in the pages.
   private var entryBytes = 0
 
@@ -141,9 +152,9 @@ final class KeyTable: @unchecked Sendable {
     // The encoder's array has spare capacity.
     record.response = record.response.withUnsafeBytes { Array($0) }
     self.largeBytes += record.weight
-    self.largeBytes -= self.large.updateValue(record, forKey: record.expiry)?.weight ?? 0
+    self.largeBytes -= self.large.updateValue(record, forKey: Age(record.expiry))?.weight ?? 0
     while self.largeBytes > self.largeBytesMax, let oldest = self.large.first {
-      self.discardResponse(oldest.key)
+      self.discardResponse(oldest.key.expiry)
     }
   }
 
@@ -155,6 +166,17 @@ final class KeyTable: @unchecked Sendable {
   }
 
   // MARK: Evicting
+
+  /// Discards the oldest large responses of keys that expire in this range, while there are too many.
+  func discardResponses(beyond bytesMax: Int, expiringIn range: ClosedRange<Timestamp>) {
+    self.holder.check()
+    guard self.largeBytes > bytesMax else { return }
+    for age in self.large.keys {
+      let time = Timestamp(nanoseconds: age.expiry.time)
+      guard self.largeBytes > bytesMax, time <= range.upperBound else { return }
+      if time > range.lowerBound { self.discardResponse(age.expiry) }
+    }
+  }
 
   /// When each page with keys that outlast this time ends, and how many keys it has; the earliest is first.
   func pages(outlasting time: Timestamp) -> [(end: Timestamp, count: Int)] {
@@ -219,7 +241,7 @@ final class KeyTable: @unchecked Sendable {
   }
 
   private func record(of entry: KeyPage.Entry) -> Record {
-    (entry.response.isEmpty ? self.large[entry.expiry] : nil) ?? Record(entry)
+    (entry.response.isEmpty ? self.large[Age(entry.expiry)] : nil) ?? Record(entry)
   }
 
   private static func location(_ page: Int, _ offset: Int) -> UInt64 {
@@ -279,6 +301,6 @@ final class KeyTable: @unchecked Sendable {
   }
 
   private func discardResponse(_ expiry: Expiry) {
-    self.largeBytes -= self.large.removeValue(forKey: expiry)?.weight ?? 0
+    self.largeBytes -= self.large.removeValue(forKey: Age(expiry))?.weight ?? 0
   }
 }

@@ -194,10 +194,11 @@ final class Outbox: Sendable {
     guard call.entries.bytes.count <= bytesMax - state.writes.byteCount else {
       return ClusterError(WriteError.overloaded)
     }
-    // The handlers of effects are few, and a failed write would count as a failed attempt.
+    // The handlers of effects are few, and a failed write would count as a failed attempt. The leader may
+    // have dropped the calls that nobody waits for, which only a further call can show.
     let isAdmitted: Bool =
       call.isOfLibrary || state.overload.admits(within: limit, at: now) { state.writes.backlog() }
-      || ApplicationService.isInHandler.get()
+      || state.writes.count == 0 || ApplicationService.isInHandler.get()
     return isAdmitted ? nil : .busy(with: "writes")
   }
 

@@ -8,6 +8,7 @@ package struct WriteEnvelope: Hashable, Sendable {
     static let lengths = 1...256
     /// The first byte of a key that a client has generated, and that is needed only for its own retries.
     package static let generatedMark: UInt8 = 1
+    package static let generatedLength: Int = 15
 
     package let text: String
     /// A hash of the command.
@@ -16,6 +17,10 @@ package struct WriteEnvelope: Hashable, Sendable {
     let lifetime: UInt64
     /// The limit of keys from this entry on; release 0.3.0 cannot read an envelope with one.
     var keysMax: Int?
+
+    static func isGenerated(_ text: String) -> Bool {
+      text.utf8.first == Self.generatedMark && text.utf8.count == Self.generatedLength
+    }
   }
 
   /// A grant of a lock, without which the command is skipped.

@@ -13,9 +13,9 @@ public struct ReplayedBackup: Hashable, Sendable, CustomStringConvertible {
     public let index: LogIndex
     /// The time of that entry.
     public let time: Timestamp
-    /// How many timers are pending; after a restore, the overdue ones fire at once.
+    /// How many timers are pending; after a restore, the overdue ones are held until you resume them.
     public let timerCount: Int
-    /// How many effects are pending; after a restore they are performed, with their former IDs.
+    /// How many effects are pending; after a restore they are held too, and keep their former IDs.
     public let effectCount: Int
   }
 

@@ -92,6 +92,10 @@ extension RaftServer {
         .warning, "backup is of another type", ["backup": info.machine, "server": machine])
     }
     let holdsWork: Bool = !self.options.resumesAfterRestore && self.forwarding.versions.allowsHolds
+    if !holdsWork, !self.options.resumesAfterRestore, self.forwarding.application != nil {
+      let reason: String = "a member runs release 0.7.0 of the library, or an older one"
+      self.logger.log(.warning, "restored effects and timers are not held", ["reason": reason])
+    }
     return ClusterSeed(checksum: info.checksum ^ info.lastLogID.index.rawValue) {
       [node, logger, role] members in
       var backup = backup

@@ -10,7 +10,7 @@ extension ClientRouter {
   /// from the system at each call: a counter or prefetched random bytes would give equal keys in
   /// clones of a process.
   static func makeKey() -> String {
-    let length = 15
+    let length: Int = WriteEnvelope.Key.generatedLength
     return String(unsafeUninitializedCapacity: length) { text in
       guard raft_fill_random(text.baseAddress, length) == 0 else {
         fatalError("the system has no random bytes")

@@ -28,6 +28,8 @@ struct Checkout: ReplicatedState {
     case charge([Charge])
     /// Asks for the charge by a timer.
     case later(Charge)
+    /// Asks for the charge each second, under a new name.
+    case repeating(Charge)
     case cancel(String, keepsCompletion: Bool = true)
     case settle(String, chain: [String])
 
@@ -36,7 +38,13 @@ struct Checkout: ReplicatedState {
       case .charge(let charges):
         for charge in charges { Self.request(charge, in: step) }
       case .later(let charge): step.schedule(Act.charge([charge]), after: .seconds(1))
-      case .cancel(let name, let keeps): step.cancelEffect(name, keepingCompletion: keeps)
+      case .repeating(var charge):
+        step.schedule(self, every: .seconds(1), id: charge.name)
+        charge.name += " \(step.now.nanoseconds)"
+        Self.request(charge, in: step)
+      case .cancel(let name, keepsCompletion: true): step.cancelEffect(name)
+      case .cancel(let name, keepsCompletion: false):
+        step.cancelEffect(name, keepingCompletion: false)
       case .settle(let name, let chain):
         guard let outcome = step.effectOutcome else { return }
         let receipt: String? = try? outcome.value(as: String.self)

@@ -65,6 +65,7 @@ struct ClockCorrectionTests {
   func lockAndKey() async throws {
     try await TestCluster.run(Alarms()) {
       $1.keyLifetime = .seconds(10)
+      $1.keyRetention = .zero
     } body: { cluster in
       try await Self.mislead(cluster, cluster[1])
       let start = cluster.now

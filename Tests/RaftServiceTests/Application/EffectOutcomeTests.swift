@@ -111,6 +111,7 @@ struct EffectOutcomeTests {
     for delay in [100, 200] {
       try await TestCluster.run(Checkout(), servers: 1) {
         $1.restore = path
+        $1.resumesAfterRestore = true
       } body: { cluster in
         try await cluster.advance(by: .seconds(delay))
         let server: RaftServer<Checkout> = try cluster[1]
@@ -121,6 +122,7 @@ struct EffectOutcomeTests {
     #expect(Set(provider.ids).count == 4 && provider.ids.prefix(4) == provider.ids.suffix(4))
     try await TestCluster.run(Checkout(), servers: 1) {
       $1.restore = path
+      $1.resumesAfterRestore = true
     } body: { cluster in
       try await cluster.advance(by: .seconds(100))
       try await cluster.cancel("a")

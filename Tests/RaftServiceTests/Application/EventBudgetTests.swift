@@ -74,7 +74,7 @@ struct EventBudgetTests {
       for name in names { _ = try await hosts[1].group(name).eventPosition() }
       for name in names { total += try await Self.buffer(of: name, in: hosts).byteCount }
       #expect(total <= Self.bytesMax)
-      #expect(try hosts[1].replicas.factory.eventBudget.byteCount == total)
+      #expect(try hosts[1].replicas.factory.budgets.events.byteCount == total)
       #expect(try await Self.buffer(of: "d", in: hosts).events.count == 25)
     }
   }
@@ -82,7 +82,7 @@ struct EventBudgetTests {
   @Test("A removed group gives its part back")
   func removal() async throws {
     try await Self.run { hosts in
-      let budget: EventBudget = try hosts[1].replicas.factory.eventBudget
+      let budget: EventBudget = try hosts[1].replicas.factory.budgets.events
       try await Self.publish(10, in: "kept", of: hosts)
       let kept: Int = budget.byteCount
       try await Self.publish(10, in: "removed", of: hosts)

@@ -79,7 +79,7 @@ struct KeptEffectTests {
   }
 
   @Test(
-    "An effect beyond its queue's share is dropped only if it is not kept, and others take much memory",
+    "An effect beyond its queue's share becomes a dead letter, however much memory others take",
     arguments: [false, true])
   func excess(isKept: Bool) throws {
     var state = ApplicationState()
@@ -94,6 +94,6 @@ struct KeptEffectTests {
     state.apply(
       Cause(index: 2, time: .epoch, actions: [.request([], options), .request([], options)]))
     let reports: [EffectReport] = state.effects.keys.compactMap(state.dismissal(of:))
-    #expect(reports.map(\.failure) == [isKept ? EffectReport.fullQueue : nil])
+    #expect(reports.map(\.failure) == [EffectReport.fullQueue])
   }
 }

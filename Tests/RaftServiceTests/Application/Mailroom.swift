@@ -35,7 +35,7 @@ struct Mailroom: ReplicatedState {
             step.perform(text, name: text, queue: queue, retries: retries)
           }
         }
-      case .cancel(let name): step.cancelEffect(name)
+      case .cancel(let name): step.cancelEffect(name, keepingCompletion: false)
       case .record(let text):
         let outcome = step.effectOutcome
         room.ends.append("\(text) \(outcome?.attemptCount ?? -1) \(outcome?.failure ?? "ok")")

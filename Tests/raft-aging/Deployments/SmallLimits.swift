@@ -15,6 +15,7 @@ enum SmallLimits {
 
   static func apply(to options: inout ServerOptions) {
     options.keyLifetime = Self.keyLifetime
+    options.keyRetention = Self.keyLifetime
     options.eventBytesMax = 512
     options.logger = .discarding
     Self.apply(to: &options.configuration)

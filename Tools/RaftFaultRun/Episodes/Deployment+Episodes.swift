@@ -16,7 +16,8 @@ extension Deployment {
         try await self.cancelJobs(&random)
         try await self.workOffGivenUpJobs(&random)
       case .tenant: try await self.replaceTenant(&random)
-      case .slowTimers, .blockedHandlers, .flood, .carelessness:
+      case .pause: try await self.pauseEffects(&random)
+      case .slowTimers, .blockedHandlers, .flood, .carelessness, .burst, .lateRetries:
         preconditionFailure("\(episode) needs servers of its own")
       }
     }
@@ -113,6 +114,34 @@ extension Deployment {
     }
   }
 
+  /// No attempt begins during a pause, whichever server leads, and each job runs once afterwards.
+  private func pauseEffects(_ random: inout SeededGenerator) async throws {
+    let load: Load = self.loads[0]
+    let paused: String? = random.pick([nil, "paused"])
+    let jobs: [Job] = ["paused", "other"].map {
+      Job(number: load.nextJobNumber(), receiver: .instant, queue: Job.Queue(label: $0))
+    }
+    self.report("the effects of \(paused.map { "the queue '\($0)'" } ?? "all queues") are paused")
+    try await self.leader(of: load.group).pauseEffects(queue: paused, within: .seconds(30))
+    try await self.write(jobs.map { JobRecord(kind: .ask, job: $0) }, to: load.group)
+    if paused != nil { _ = try await self.waitForEnds(of: [jobs[1]], in: load.group) }
+    let former: RaftServer<Server.Machine> = try await self.leader(of: load.group)
+    if random.happens(oneIn: 2) {
+      try await self.cluster.stop(Int(former.member.id.rawValue))
+      try await self.awaitHealth()
+    } else {
+      try await former.transferLeadership(within: .seconds(30))
+    }
+    await self.cluster.clock.sleep(for: .seconds(3))
+    for job in paused == nil ? jobs : [jobs[0]]
+    where !load.receiver.events(.called, of: job).isEmpty {
+      throw Violation("pause ignored: \(job) has had an attempt")
+    }
+    try await self.resumeEffects(of: load.group, queue: paused)
+    let records: [JobRecord] = try await self.waitForEnds(of: jobs, in: load.group)
+    for job in jobs { try Self.requireOneSuccess(of: job, in: records, at: load.receiver) }
+  }
+
   // MARK: Checks
 
   private static func requireOneSuccess(
@@ -186,6 +215,18 @@ extension Deployment {
         return nil
       } catch let error as ClusterError where !error.mayHaveTakenEffect {
         return "not healthy: a write fails: \(error)"
+      }
+    }
+  }
+
+  /// Ends a pause, or the hold after a restore, as soon as the group has its state.
+  func resumeEffects(of group: String, queue: String? = nil) async throws {
+    try await self.wait {
+      do {
+        try await self.leader(of: group).resumeEffects(queue: queue)
+        return nil
+      } catch let error as ClusterError {
+        return "not healthy: effects cannot be resumed: \(error)"
       }
     }
   }

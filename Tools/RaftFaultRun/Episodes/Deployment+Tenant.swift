@@ -29,6 +29,11 @@ extension Deployment {
     receiver.history.withLock { $0.noteRestore() }
     self.report("the tenant is restored")
     try await host.createGroup(Self.tenant, restoring: path)
+    await self.cluster.clock.sleep(for: .seconds(3))
+    if let event = receiver.history.withLock({ $0.events.first }) {
+      throw Violation("hold ignored: the restored tenant has performed \(event.job) unasked")
+    }
+    try await self.resumeEffects(of: Self.tenant)
     try await self.checkTenant(after: chain)
     try await host.removeGroup(Self.tenant)
     try await self.awaitHealth()

@@ -20,19 +20,25 @@ enum Episode: CaseIterable, Sendable {
   case flood
   /// An application breaks the rules for a state in memory, on a ``CarelessCluster``.
   case carelessness
+  /// Writes arrive faster than they can be applied, and a retry waits behind them for longer than its key lasts.
+  case burst
+  /// An operator pauses effects, and the leader changes meanwhile.
+  case pause
+  /// Callers retry their writes after hours, on a ``LateRetryCluster``.
+  case lateRetries
 
   /// Whether it gets a ``SoloServer``.
-  var isSolo: Bool { [.slowTimers, .blockedHandlers, .flood].contains(self) }
+  var isSolo: Bool { [.slowTimers, .blockedHandlers, .flood, .burst].contains(self) }
 
   /// Whether it runs on the cluster of the run.
-  var isShared: Bool { !self.isSolo && self != .carelessness }
+  var isShared: Bool { !self.isSolo && ![.carelessness, .lateRetries].contains(self) }
 
   /// What a run must have for it.
   var requiredFeature: FaultRun.Feature? {
     switch self {
-    case .handover, .outcomes: .effects
+    case .handover, .outcomes, .pause: .effects
     case .tenant: .hosts
-    case .slowTimers, .blockedHandlers, .flood, .carelessness: nil
+    case .slowTimers, .blockedHandlers, .flood, .carelessness, .burst, .lateRetries: nil
     }
   }
 }

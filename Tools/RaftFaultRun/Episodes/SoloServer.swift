@@ -31,6 +31,7 @@ struct SoloServer<Machine: JournalMachine>: Sendable {
     options.makeTransport = { network.makeTransport() }
     // The backlog then takes a hundred short effects in queues.
     if episode == .flood { options.effectCountMax = 4 }
+    if episode == .burst { (options.keyLifetime, options.keyRetention) = (.seconds(2), .zero) }
     let store = FileStoreConfiguration(segmentAllocation: .asWritten, reserveSize: 0)
     let start = try await ServerStart(
       1, in: "/data", on: SimulatedFileSystem(journal: .nothing), store, options)
@@ -44,7 +45,10 @@ struct SoloServer<Machine: JournalMachine>: Sendable {
       case .slowTimers: try await solo.passSlowTimers(&random)
       case .blockedHandlers: try await solo.blockHandlers(&random)
       case .flood: try await solo.floodQueue(&random)
-      case .handover, .outcomes, .tenant, .carelessness:
+      case .burst:
+        try await solo.retryBehindBurst()
+        try await solo.overload(&random)
+      case .handover, .outcomes, .tenant, .carelessness, .pause, .lateRetries:
         preconditionFailure("\(episode) needs a cluster")
       }
     }
@@ -167,6 +171,80 @@ struct SoloServer<Machine: JournalMachine>: Sendable {
       guard outcome.hasFoundQueueFull, outcome.status == .givenUp, outcome.attemptCount == 0,
         self.receiver.events(.called, of: record.job).isEmpty
       else { throw Violation("false outcome: \(record.job) did not fit, and has \(outcome)") }
+    }
+  }
+
+  /// A retry that waits behind a burst until its key has expired must not be applied again.
+  ///
+  /// Keys last for 2 s here. The first attempt and the retry time out behind one slow write, and a burst of 3 s lies
+  /// between them. On a slow computer the attempts may come in another order, which is no violation.
+  private func retryBehindBurst() async throws {
+    let slow = SlowWork(taking: .milliseconds(800), slowCount: 1)
+    let burst = SlowWork(taking: .milliseconds(300), slowCount: 10)
+    defer { for work in [slow, burst] { work.end() } }
+    let transfer = JobRecord(kind: .work, job: Job(number: -1))
+    func attempt() async -> Bool {
+      let command: Machine.Command = Machine.command(transfer)
+      return (try? await self.server.write(command, key: "k", within: .milliseconds(100))) != nil
+    }
+    async let blocking: Void = self.write([JobRecord(kind: .work, work: slow.id)])
+    try await self.wait { slow.count > 0 ? nil : "write lost: a slow one never begins" }
+    let deadline = self.server.node.clock.deadline(in: .milliseconds(500))
+    var hasSucceeded: Bool = await attempt()
+    try await withThrowingDiscardingTaskGroup { group in
+      for _ in 0..<10 {
+        group.addTask { try await self.write([JobRecord(kind: .work, work: burst.id)]) }
+        _ = await deadline.pause(for: .milliseconds(10))
+      }
+      // As a client does, the caller retries only for half of the key's lifetime.
+      if !hasSucceeded, !deadline.isOver { hasSucceeded = await attempt() }
+    }
+    try await blocking
+    try await self.write([JobRecord(kind: .work)])
+    let count: Int = try await self.records().count { $0.job == transfer.job }
+    guard count == 1 || count == 0 && !hasSucceeded else {
+      throw Violation("write doubled: one with a key has taken effect \(count) times in a burst")
+    }
+  }
+
+  /// Writes that arrive much faster than they are applied must be rejected, and then have no effect.
+  private func overload(_ random: inout SeededGenerator) async throws {
+    let work = SlowWork(taking: .milliseconds(random.pick([5, 20, 50])), slowCount: .max)
+    defer { work.end() }
+    let errors = Guarded<[Int: ClusterError]>([:])
+    let deadline = self.server.node.clock.deadline(in: Self.limit)
+    var count: Int = 0
+    await withDiscardingTaskGroup { group in
+      while errors.withLock({ $0.values.count { $0.kind == .overloaded } }) < 50,
+        await deadline.pause(for: .milliseconds(10))
+      {
+        for number in count + 1...count + 10 {
+          let record = JobRecord(kind: .work, job: Job(number: number), work: work.id)
+          group.addTask {
+            do throws(ClusterError) {
+              _ = try await self.server.write(Machine.command(record), within: .seconds(6))
+            } catch {
+              errors.withLock { $0[number] = error }
+            }
+          }
+        }
+        count += 10
+      }
+      work.end()
+    }
+    guard !deadline.isOver else {
+      throw Violation("overload unnoticed: of \(count) writes, fewer than 50 are rejected")
+    }
+    let numbers: [Int] = try await self.records().map(\.job.number).filter { $0 > 0 }
+    let applied = Set<Int>(numbers)
+    guard applied.count == numbers.count else {
+      throw Violation("write doubled: an overload has left \(numbers.sorted())")
+    }
+    for number in 1...count {
+      let error: ClusterError? = errors.withLock { $0[number] }
+      guard error?.mayHaveTakenEffect == true || applied.contains(number) == (error == nil) else {
+        throw Violation("false response: write \(number) of an overload has got \(error as Any)")
+      }
     }
   }
 

@@ -14,6 +14,8 @@ struct JobHistory: Sendable {
   }
 
   var events: [Event] = []
+  /// Whether the disks of SQLite databases have been full, where one completion can fit and another not.
+  var hadFullDatabases: Bool = false
   /// The IDs that the jobs had before a restore; `nil` without one.
   ///
   /// After a restore, the ``events`` lack the attempts that the backup has counted.
@@ -46,7 +48,7 @@ struct JobHistory: Sendable {
   }
 
   private func jobViolation(in records: [JobRecord]) -> String? {
-    var model = JobModel()
+    var model = JobModel(allowsPassing: self.hadFullDatabases)
     var ended: Set<Job> = []
     // For each ordered queue, the position of the event with which its last job has succeeded.
     var lastSuccesses: [Job.Queue: Int] = [:]

@@ -3,6 +3,10 @@
 /// It learns of the end of an effect only from the completion, which is applied a little later. So it may count an
 /// effect as pending that has ended, but never the reverse.
 struct JobModel {
+  /// Whether completions may have waited for room on the disks, so that later ones could pass them.
+  private let allowsPassing: Bool
+  /// For each job whose completion has been passed, the first job to do so, and when that had ended.
+  private var passers: [Job: (job: Job, endTime: Int64)] = [:]
   private(set) var asked: Set<Job> = []
   /// The jobs whose timers have yet to ask for them.
   private var planned: Set<Job> = []
@@ -15,6 +19,8 @@ struct JobModel {
   private var kept: Set<Job> = []
   /// The jobs that may have found their queues full.
   private var surplus: Set<Job> = []
+
+  init(allowsPassing: Bool) { self.allowsPassing = allowsPassing }
 
   func wasCancelled(_ job: Job) -> Bool { self.cancelled.contains(job) }
 
@@ -33,7 +39,7 @@ struct JobModel {
     case .cancelKeepingCompletion: self.cancel(named: record.job.name)
     case .end:
       guard let outcome = record.outcome else { return "false outcome: \(record.job) has none" }
-      if let violation = self.end(record.job, with: outcome) { return violation }
+      if let violation = self.end(record.job, with: outcome, at: record.due) { return violation }
       if let successor = record.job.successor { return self.ask(for: successor) }
     case .start, .run, .stop, .burst, .work: break
     }
@@ -63,7 +69,8 @@ struct JobModel {
     self.kept.remove(job)
   }
 
-  private mutating func end(_ job: Job, with outcome: JobRecord.Outcome) -> String? {
+  private mutating func end(_ job: Job, with outcome: JobRecord.Outcome, at time: Int64) -> String?
+  {
     // Its handler has succeeded after the timeout, or an operator has retried it, which then succeeds too.
     if outcome.status == .succeeded, self.kept.remove(job) != nil {
       if self.jobsByName[job.name] == job { self.jobsByName[job.name] = nil }
@@ -86,9 +93,16 @@ struct JobModel {
       outcome.isKept == (job.keepsGivenUp && outcome.status == .givenUp)
     else { return "false outcome: \(job) has \(outcome), and was not cancelled" }
     guard job.isOrdered else { return nil }
-    let earlier: Job? = self.pending[..<index].first {
-      $0.queue == job.queue && !self.wasCancelled($0)
+    if let passer = self.passers[job], passer.endTime < time {
+      return "queue out of order: \(passer.job) has ended before \(job)"
     }
-    return earlier.map { "queue out of order: \(job) has ended before \($0)" }
+    for earlier in self.pending[..<index]
+    where earlier.queue == job.queue && !self.wasCancelled(earlier) {
+      guard self.allowsPassing else {
+        return "queue out of order: the completion of \(job) precedes that of \(earlier)"
+      }
+      if time < self.passers[earlier]?.endTime ?? .max { self.passers[earlier] = (job, time) }
+    }
+    return nil
   }
 }

@@ -55,7 +55,7 @@ package struct JobRecord: Codable, Hashable, Sendable {
 
   var kind: Kind
   var job = Job(number: 0)
-  /// The time of the log, and for a run the time at which it was due, in nanoseconds.
+  /// The time of the log, and for a run or an end the time at which it was due, in nanoseconds.
   var time: Int64 = 0
   var due: Int64 = 0
   /// Only an `end` has one.
@@ -83,6 +83,7 @@ package struct JobRecord: Codable, Hashable, Sendable {
     case .cancel: step.cancelEffect(job.name, keepingCompletion: false)
     case .cancelKeepingCompletion: step.cancelEffect(job.name)
     case .end:
+      record.due = Int64(step.dueTime?.nanoseconds ?? 0)
       record.outcome = step.effectOutcome.map(Outcome.init)
       if let successor = job.successor { ask(for: successor) }
     case .start:

@@ -7,6 +7,7 @@ enum Invocation: Command {
   case cluster(ClusterOptions)
   case embedded(EmbeddedBench)
   case effects(EffectsBench)
+  case overload(OverloadBench)
   case state(StateBench)
   case groups(GroupsBench)
   case scale(ScaleBench)
@@ -27,6 +28,7 @@ enum Invocation: Command {
     .init("cluster", .cluster) { try .cluster(ClusterOptions($0)) },
     .init("embedded", .embedded) { try .embedded(EmbeddedBench($0)) },
     .init("effects", EffectsBench.help) { try .effects(EffectsBench($0)) },
+    .init("overload", OverloadBench.help) { try .overload(OverloadBench($0)) },
     .init("state", .state) { try .state(StateBench($0)) },
     .init("groups", .groups) { try .groups(GroupsBench($0)) },
     .init("scale", ScaleBench.help) { try .scale(ScaleBench($0)) },

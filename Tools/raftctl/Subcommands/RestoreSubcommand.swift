@@ -47,10 +47,9 @@ struct RestoreSubcommand: Equatable, Sendable {
           output: json ?? "", note: "nothing is restored: \(earlier); \(remedy)", code: .failed)
       }
       let subject: String = self.group.map { "the group '\($0.printable)' is" } ?? "all groups are"
-      return Report(
-        output: json ?? "\(self.path): \(subject) restored\(kept.isEmpty ? "" : "; " + earlier)\n",
-        note: await self.settleHolds(
-          of: Array(Set(names).subtracting(kept)).sorted(), at: address, connect))
+      return self.report(
+        json ?? "\(self.path): \(subject) restored\(kept.isEmpty ? "" : "; " + earlier)\n",
+        holds: await self.settleHolds(of: names, at: address, connect))
     }
   }
 
@@ -73,12 +72,17 @@ struct RestoreSubcommand: Equatable, Sendable {
       } catch is CancellationError {
         throw Failure(stop.current ?? .interrupted, "interrupted: the group is not replaced")
       }
-      return Report(
-        output: self.options.format == .json
+      return self.report(
+        self.options.format == .json
           ? JSONWriter.line { $0.member("replaced", name) }
           : "\(self.path): the group '\(name.printable)' is replaced\n",
-        note: await self.settleHolds(of: [name], at: address, connect))
+        holds: await self.settleHolds(of: [name], at: address, connect))
     }
+  }
+
+  /// A hold that remains is a failure only if the restore was to resume.
+  private func report(_ output: String, holds note: String?) -> Report {
+    Report(output: output, note: note, code: self.resumes && note != nil ? .failed : .done)
   }
 
   /// Resumes the restored groups if that is wanted, and returns a note on those that may still be held.
@@ -89,12 +93,11 @@ struct RestoreSubcommand: Equatable, Sendable {
       do throws(ClusterError) {
         let holds: HoldSummary? = try await GroupChoice.ask(at: address, connect) {
           client throws(ClusterError) in
-          guard !self.resumes else {
-            return try await client.setEffects(paused: false, queue: nil, in: name)
-          }
-          return try await client.effects(in: name, limit: 0).holds
+          let holds: HoldSummary? = try await client.effects(in: name, limit: 0).holds
+          guard self.resumes, holds?.isAfterRestore == true else { return holds }
+          return try await client.setEffects(paused: false, queue: nil, in: name)
         }.value
-        return holds == nil ? nil : name
+        return holds?.isAfterRestore == true ? name : nil
       } catch {
         // A machine that is no application has neither effects nor timers, and an older server holds none.
         return error.kind == .unsupported ? nil : name
