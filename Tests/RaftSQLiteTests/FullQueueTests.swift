@@ -24,9 +24,11 @@ struct FullQueueTests {
     }
   }
 
+  private static func machine(in directory: String) -> Post.Machine { Post.Machine(in: directory) }
+
   @Test("Only the writes and timers that add to it are rolled back, until there is room")
   func rollback() async throws {
-    try await TestCluster.run(machine: { Post.Machine(in: $0) }) {
+    try await TestCluster.run(machine: Self.machine) {
       $1.effectCountMax = 4
     } alongside: { server in
       try await server.performEffects { queue, _ in

@@ -176,7 +176,7 @@ extension ApplicationService {
   }
 
   /// Returns whether a timer fails if it adds to a full queue.
-  func checksQueues(ofTimer name: () -> String) -> Bool {
+  func checksQueuesOfTimer(named name: () -> String) -> Bool {
     guard self.effectRoom <= 0, case .dependsOnQueues = self.verdict(onTimersNamed: name()) else {
       return false
     }

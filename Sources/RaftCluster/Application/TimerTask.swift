@@ -396,7 +396,7 @@ struct TimerTask<Machine: StateMachine> {
         if isPaced, !hasDiskRoom, !self.mayUseReserve(timer, command) {
           throw ClusterError(.storageFull, ApplicationState.TimerFailure.noRoom)
         }
-        if isPaced, self.application.checksQueues(ofTimer: { commandName(of: command) }) {
+        if isPaced, self.application.checksQueuesOfTimer(named: { commandName(of: command) }) {
           try await self.runner.forwarding.checkQueues(
             of: [command], asTimer: (due.time, timer.outcome), within: .seconds(10))
         }

@@ -383,7 +383,7 @@ final class WriteEvaluator {
       application.buffer.checksQueues =
         envelope.timer == nil
         ? envelope.origin != 0 && application.checksQueues(of: name)
-        : application.checksQueues(ofTimer: name)
+        : application.checksQueuesOfTimer(named: name)
     }
     defer { context.actions?.checksQueues = false }
     let response: [UInt8]

@@ -99,7 +99,9 @@ struct AcceptedWorkTests {
   @Test("The effects of one tenant take only their share of the host, by writes or by timers")
   func hostMemory() async throws {
     let bytesMax: Int = 3 * (128 << 10)
-    try await TestCluster.runHosts(machine: { _ in Checkout() }, servers: 1) { _, options in
+    try await TestCluster.runHosts { _ in
+      Checkout()
+    } configure: { _, options in
       options.configuration.writeBytesMax = 16 << 10
       options.server.eventBytesMax = 16 << 10
       options.memoryBytesMax = bytesMax / 3

@@ -10,7 +10,9 @@ enum LateRetryCluster<Machine: JournalMachine> {
 
   /// Runs the episode, and throws the first broken promise.
   static func run(of plan: FaultRun) async throws {
-    try await Cluster.run(machine: { Machine.make(in: $0) }) {
+    try await Cluster.run { directory in
+      Machine.make(in: directory)
+    } configure: {
       $1.configuration.snapshotAfter = plan.snapshotAfter
     } body: { cluster in
       var random: SeededGenerator = plan.generator(for: .lateRetries)
