@@ -6,6 +6,13 @@ import Testing
 
 @testable import raft_freeze
 
+/// A replica whose effects and timers a restore can hold.
+private protocol Resumable {
+  func resumeEffects(queue: String?, within limit: Duration) async throws(ClusterError)
+}
+
+extension RaftServer: Resumable where Machine: RaftApplication {}
+
 /// Lets the timers, effects and leases that a release has left come to their ends, and checks how they end.
 ///
 /// A report cannot show an interval, a retry policy or a completion, so they are judged by what they do.
@@ -55,8 +62,8 @@ struct PendingWork<Kind: Journal, Holder: TestedHolder<Kind.Machine>> {
       for round in self.rounds {
         try await Kind.write(Entry(round.rawValue, .cancellation), key: nil, at: replicas[0])
       }
-      if self.reopened.isRestored, replicas[0].forwarding.application != nil {
-        try await replicas[0].replica.application.resumeEffects(in: nil, within: .seconds(10))
+      if self.reopened.isRestored, let application = replicas[0] as? any Resumable {
+        try await application.resumeEffects(queue: nil, within: .seconds(10))
       }
       for actions in replicas.compactMap({ $0 as? any Actions }) {
         let handler = self.cluster.task { [cluster] in

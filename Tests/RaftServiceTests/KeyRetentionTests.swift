@@ -1,5 +1,6 @@
 import Raft
 import RaftTesting
+import Synchronization
 import TestPace
 import TestServers
 import Testing

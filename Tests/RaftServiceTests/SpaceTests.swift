@@ -114,10 +114,11 @@ struct SpaceTests {
       let texts = ["a", "b", String(repeating: "c", count: 3 * Self.reserve), "d"]
       let forwarding = try cluster[server].replica.forwarding
       let calls = try texts.map { try forwarding.prepare($0, key: nil, keysMax: nil) }
-      let kinds = await forwarding.outbox.submit(calls, within: .seconds(10)).map {
-        outcome -> ClusterError.Kind? in
-        if case .failed(let error) = outcome { error.kind } else { nil }
-      }
+      let kinds = await forwarding.outbox.submit(calls, until: cluster.clock.now() + .seconds(10))
+        .map {
+          outcome -> ClusterError.Kind? in
+          if case .failed(let error) = outcome { error.kind } else { nil }
+        }
       #expect(kinds == [nil, nil, .storageFull, nil])
       #expect(try await cluster[3].read { $0.texts.sorted() } == ["a", "b", "d", "first"])
     }

@@ -15,7 +15,8 @@ import RaftCoordination
 /// So the backlog can grow to twice its limit, but a queue is *full* once it holds as much as is left
 /// of that. Between the two limits, a command's queues decide if they can be found out: on SQLite the
 /// leader rolls the command back, and in memory it is first tried on a copy (``ActionTrial``). A timer
-/// is checked in that way only if its name is known to use other queues too. Otherwise it just waits.
+/// that fails this check is retried as other failed timers are. So timers are checked only if a receiver
+/// seems to be down. Otherwise the backlog soon shrinks, and all timers with the name wait in their order.
 ///
 /// Admission decides only what enters the log, never what an entry does. So replicas need not agree
 /// on it, and commands that are already in flight may exceed a limit.
@@ -28,18 +29,13 @@ struct Admission: Sendable {
     case dependsOnQueues
 
     var isAdmitted: Bool { if case .admitted = self { true } else { false } }
+    var dependsOnQueues: Bool { if case .dependsOnQueues = self { true } else { false } }
   }
 
-  /// To which queues the commands with one name have added; `nil` stands for effects without a queue.
-  struct QueueUse {
-    /// Those that were at least half full at the time.
-    var longQueues: Set<String?> = []
-    /// Whether they have added to a short queue too.
-    var usesOthers: Bool = false
-  }
-
-  /// The commands that added to a long queue, or added effects while the host was short of memory, by name.
-  var effectCommands: [String: QueueUse] = [:]
+  /// The queues that were at least half full when commands added to them, by the names of those.
+  ///
+  /// It has all commands that added side effects while the host was short of memory, perhaps with no queue.
+  var effectCommands: [String: Set<String?>] = [:]
   /// The names of the commands that added timers while at least half of their limit was in use.
   var timerCommands: Set<String> = []
   /// The names of the commands that added timers or effects while the host was short of memory for them.
@@ -60,49 +56,51 @@ extension ApplicationService {
   private static var scarceLoadMax: Int { 16 }
 
   /// How many more side effects timers may ask for; zero or negative if the backlog is full.
-  var effectRoom: Int {
-    self.read { state in
-      let loadMax: Int = max(self.limits.effectCountMax, 1)
-      let isScarce: Bool = self.isShortOfMemory(state.pendingMemory)
-      return (isScarce ? min(loadMax, Self.scarceLoadMax) : loadMax) - state.effectLoad
-    }
+  var effectRoom: Int { self.read(self.effectRoom(in:)) }
+
+  func effectRoom(in state: ApplicationState) -> Int {
+    let loadMax: Int = max(self.limits.effectCountMax, 1)
+    let isScarce: Bool = self.isShortOfMemory(state.pendingMemory)
+    return (isScarce ? min(loadMax, Self.scarceLoadMax) : loadMax) - state.effectLoad
   }
 
   /// Remembers a command's name if it adds to a queue that is at least half full, or to a host that is.
   func noteEffects(in actions: [Action], of name: () -> String?) {
     let load: Int = actions.reduce(0) { $0 + $1.effectLoad }
     guard load > 0 else { return }
-    let (longQueues, isBacklogLong, fillsHost): ([String?], Bool, Bool) = self.read { state in
+    let (longQueues, fillsHost): ([String?], Bool) = self.read { state in
       let long: [Action] = actions.filter {
         $0.effectLoad > 0 && self.isLong($0.queue, adding: load, in: state)
       }
-      return (
-        long.map(\.queue), 2 * state.effectLoad >= self.limits.effectCountMax,
-        self.isShortOfMemory(2 * state.pendingMemory)
-      )
+      return (long.map(\.queue), self.isShortOfMemory(2 * state.pendingMemory))
     }
-    guard !longQueues.isEmpty || isBacklogLong || fillsHost, let name = name() else { return }
-    let usesOthers: Bool = actions.count { $0.effectLoad > 0 } > longQueues.count
+    guard !longQueues.isEmpty || fillsHost, let name = name() else { return }
     self.admission.withLock { admission in
-      admission.effectCommands[name, default: .init()].longQueues.formUnion(longQueues)
-      if usesOthers { admission.effectCommands[name]?.usesOthers = true }
+      admission.effectCommands[name, default: []].formUnion(longQueues)
       if fillsHost { admission.memoryCommands.insert(name) }
     }
   }
 
   /// Decides on the timers with this name while there is no ``effectRoom``.
   func verdict(onTimersNamed name: String) -> Admission.Verdict {
-    guard let use = self.admission.withLock({ $0.effectCommands[name] }) else { return .admitted }
+    guard let queues = self.admission.withLock({ $0.effectCommands[name] }) else {
+      return .admitted
+    }
     return self.read { state in
       if self.isShortOfMemory(state.pendingMemory) { return .rejected(.fullBacklog) }
-      guard use.longQueues.contains(where: { self.isLong($0, in: state) }) else { return .admitted }
-      return use.usesOthers && self.queueRoom(in: state) > 0
+      let long: Set<String?> = queues.filter { self.isLong($0, in: state) }
+      guard !long.isEmpty else { return .admitted }
+      let isStuck: Bool =
+        state.pending.retryCount > 0 || !state.pending.givenUp.isEmpty
+        || !state.holds.queues.isEmpty
+      return isStuck && long != [nil] && self.queueRoom(in: state) > 0
         ? .dependsOnQueues : .rejected(.fullBacklog)
     }
   }
 
   /// Forgets which commands request side effects; it is called once the backlog has shrunk.
   func forgetWhatAsksForEffects() {
+    guard !self.read({ self.isShortOfMemory(2 * $0.pendingMemory) }) else { return }
     self.admission.withLock { admission in
       admission.effectCommands = [:]
       admission.exemptCommands = []
@@ -177,10 +175,7 @@ extension ApplicationService {
 
   /// Returns whether a timer fails if it adds to a full queue.
   func checksQueuesOfTimer(named name: () -> String) -> Bool {
-    guard self.effectRoom <= 0, case .dependsOnQueues = self.verdict(onTimersNamed: name()) else {
-      return false
-    }
-    return true
+    self.effectRoom <= 0 && self.verdict(onTimersNamed: name()).dependsOnQueues
   }
 
   /// Returns whether a queue is at least half full with this further load.
@@ -212,7 +207,7 @@ extension ApplicationService {
   {
     let isOfHandler: Bool = Self.isInHandler.get()
     let queues: [String?] = self.admission.withLock { admission in
-      Set(names).flatMap { admission.effectCommands[$0]?.longQueues ?? [] }
+      Set(names).flatMap { admission.effectCommands[$0] ?? [] }
     }
     let isSuspect: Bool = self.read { state in queues.contains { self.isLong($0, in: state) } }
     return self.admission.withLock { admission in

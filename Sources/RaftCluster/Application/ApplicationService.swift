@@ -242,7 +242,7 @@ package final class ApplicationService: Sendable {
       // Trim before adding the new events, so that a large one is not dropped at once.
       state.replicated.events.trim(to: self.limits.eventBytesMax)
       let before = state.replicated.progress
-      let load = state.replicated.effectLoad
+      let wasFull: Bool = self.effectRoom(in: state.replicated) <= 0
       let timerCount = state.replicated.timers.count
       let eventBytes: Int = state.replicated.events.byteCount
       state.replicated.keepsAllDeadLetters = self.buffer.undoesFailures
@@ -257,9 +257,7 @@ package final class ApplicationService: Sendable {
       losses = state.replicated.pending.losses.take().flatMap {
         state.leadership != nil && state.leadership == state.reached ? $0 : nil
       }
-      let hasRoomAgain =
-        state.replicated.effectLoad < self.limits.effectCountMax
-        && load >= self.limits.effectCountMax
+      let hasRoomAgain: Bool = wasFull && self.effectRoom(in: state.replicated) > 0
       return Waiter.allCases.filter {
         switch $0 {
         case .subscribers: after.event != before.event
@@ -269,7 +267,7 @@ package final class ApplicationService: Sendable {
           // the next to fire although it is not the earliest.
           after.timer != before.timer || after.isConfirmed != before.isConfirmed
             || hasRoomAgain
-            || (!state.replicated.failingTimers.isEmpty || load >= self.limits.effectCountMax)
+            || (!state.replicated.failingTimers.isEmpty || wasFull)
               && (after.lastNumber != before.lastNumber
                 || state.replicated.timers.count > timerCount)
         case .effectTask: after.effectChanges != before.effectChanges

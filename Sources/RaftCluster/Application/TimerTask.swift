@@ -390,15 +390,19 @@ struct TimerTask<Machine: StateMachine> {
     // as it runs, so no estimate is needed here.
     let isPaced: Bool = self.runner.forwarding.runsCommandsOnEveryReplica
     var paced = TimerPace.Batch()
+    let start: Instant = self.clock.now()
     for (due, timer) in timers {
       do throws(ClusterError) {
         let command: Machine.Command = try self.command(of: timer, fatal: fatal)
         if isPaced, !hasDiskRoom, !self.mayUseReserve(timer, command) {
           throw ClusterError(.storageFull, ApplicationState.TimerFailure.noRoom)
         }
-        if isPaced, self.application.checksQueuesOfTimer(named: { commandName(of: command) }) {
-          try await self.runner.forwarding.checkQueues(
-            of: [command], asTimer: (due.time, timer.outcome), within: .seconds(10))
+        if isPaced, self.application.checksQueuesOfTimer(named: { commandName(of: command) }),
+          await !self.runner.forwarding.passesTrial(
+            .init(commands: [command], timer: (due, timer), arrival: start),
+            until: self.clock.deadline(in: start + .seconds(1) - self.clock.now()))
+        {
+          throw ClusterError.fullBacklog
         }
         let needed: Int = Machine.version(of: command)
         guard batch.isEmpty || max(needed, inForce) == max(version, inForce) else { break }

@@ -89,21 +89,18 @@ extension Forwarding {
     -> [Int: ClusterError]
   {
     guard let application else { return [:] }
-    var errors: [Int: ClusterError] = [:]
+    var calls: [(commands: [Machine.Command], key: String?, verdict: Admission.Verdict)] = []
+    var positions: [Int] = []
     for position in writes.indices {
       let command: Machine.Command = writes[position].command
       let verdict = application.verdict(areOfClient: true) { [commandName(of: command)] }
       guard !verdict.isAdmitted else { continue }
-      errors[position] = await self.rejection(of: [command], after: verdict, until: deadline)
+      calls.append(([command], writes[position].key, verdict))
+      positions.append(position)
     }
-    let keys = errors.keys.compactMap { writes[$0].key }
-    guard !keys.isEmpty else { return errors }
-    do {
-      let applied = try await self.appliedKeys(among: keys, within: deadline.remaining)
-      return errors.filter { writes[$0.key].key.map(applied.contains) != true }
-    } catch {
-      return errors.mapValues { _ in error }
-    }
+    guard !calls.isEmpty else { return [:] }
+    let errors: [ClusterError?] = await self.rejections(of: calls, until: deadline)
+    return Dictionary(uniqueKeysWithValues: zip(positions, errors)).compactMapValues { $0 }
   }
 }
 

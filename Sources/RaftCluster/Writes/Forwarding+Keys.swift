@@ -98,8 +98,9 @@ extension Forwarding {
   private func discardOldResponses() async {
     let lifetime = Duration.nanoseconds(self.keyLifetime)
     guard let keys, keys.retention > lifetime else { return }
+    let now: Timestamp = self.now
     let expiries: ClosedRange<Timestamp> =
-      self.now + lifetime...self.now + max(keys.retention - lifetime, lifetime)
+      now + lifetime...now + max(keys.retention - lifetime, lifetime)
     _ = try? await self.node.inspect { _ in
       let bytesMax: Int = keys.largeBytesMax(for: self.applier.gauge)
       self.applier.state.keys.discardResponses(beyond: bytesMax, expiringIn: expiries)

@@ -30,9 +30,8 @@ extension Forwarding {
     within limit: Duration
   ) async throws(ClusterError) -> Duration {
     let deadline: Deadline = self.node.clock.deadline(in: limit)
-    if let error = await self.rejection(of: commands, after: verdict, until: deadline) {
-      guard let key, try await self.appliedKeys(among: [key], within: deadline.remaining) == [key]
-      else { throw self.counting(error) }
+    if let error = await self.rejections(of: [(commands, key, verdict)], until: deadline)[0] {
+      throw self.counting(error)
     }
     return deadline.remaining
   }

@@ -35,6 +35,8 @@ final class Outbox: Sendable {
   private struct State {
     var writes = WaitingWrites()
     var overload = OverloadDetector()
+    /// From when on a call is admitted in spite of an overload, if no other one waits.
+    var nextProbe = Instant(nanoseconds: .min)
     /// The leadership to which batches go, and its batches that have no reply yet.
     var leadership: LeaderID?
     var inFlight: [InFlightBatch] = []
@@ -194,12 +196,15 @@ final class Outbox: Sendable {
     guard call.entries.bytes.count <= bytesMax - state.writes.byteCount else {
       return ClusterError(WriteError.overloaded)
     }
-    // The handlers of effects are few, and a failed write would count as a failed attempt. The leader may
-    // have dropped the calls that nobody waits for, which only a further call can show.
+    // The handlers of effects are few, and a failed write would count as a failed attempt.
     let isAdmitted: Bool =
       call.isOfLibrary || state.overload.admits(within: limit, at: now) { state.writes.backlog() }
-      || state.writes.count == 0 || ApplicationService.isInHandler.get()
-    return isAdmitted ? nil : .busy(with: "writes")
+      || ApplicationService.isInHandler.get()
+    guard !isAdmitted else { return nil }
+    // The leader may have dropped the calls that nobody waits for, which only a further call can show.
+    guard state.writes.count == 0, state.nextProbe <= now else { return .busy(with: "writes") }
+    state.nextProbe = now + .seconds(3)
+    return nil
   }
 
   private func startTicking() {

@@ -1,13 +1,36 @@
+import RaftConcurrency
 import RaftTesting
 import TestServers
 import Testing
 
+@testable import Raft
 @testable import RaftCluster
 @testable import RaftService
 
 @Suite("Work that was accepted is not dropped, and the application learns of its end")
 struct AcceptedWorkTests {
   private typealias Charge = Checkout.Charge
+
+  /// Each reading takes 5 ms, so that work between two of them seems slow.
+  private struct SteppingClock: ExecutingClock {
+    let base: any ExecutingClock
+    let readingCount = Guarded(0)
+
+    var executor: any TaskExecutor { self.base.executor }
+
+    func now() -> Instant {
+      self.readingCount.withLock { count in
+        count += 1
+        return self.base.now() + .milliseconds(5 * count)
+      }
+    }
+
+    func timestamp() -> Timestamp { self.base.timestamp() }
+    func sleep(until deadline: Instant) async { await self.base.sleep(until: deadline) }
+    func attend<Value: Sendable>(_ call: @Sendable () async -> Value) async -> Value {
+      await call()
+    }
+  }
 
   @Test("A replaced effect is completed with its true outcome")
   func replacement() async throws {
@@ -81,6 +104,29 @@ struct AcceptedWorkTests {
       try await cluster[1].write(Checkout.Act.later(charge("timer", in: "other")))
       #expect(try await cluster.ends(after: 30) == ["timer succeeded 1", "write succeeded 1"])
       #expect(try await cluster[1].pendingTimers().count == 1)
+
+      try await cluster[1].write(Checkout.Act.cancel("dead 0", keepsCompletion: false))
+      try await cluster.advance(by: .seconds(120))
+      #expect(try await cluster[1].pendingTimers().isEmpty)
+    }
+  }
+
+  @Test("A slow copy is shared only by the trials that have waited for it")
+  func sharedCopy() async throws {
+    try await Mailroom.run(servers: 1) { cluster, _ in
+      let clock = SteppingClock(base: try #require(cluster.clock.executing))
+      let trial = try #require(ActionTrial<Mailroom>(on: clock))
+      func actionCount(arrivingAt arrival: Instant) -> Int? {
+        let commands = [AnyOperation<Mailroom>(Mailroom.Act.send(["a"], isRecorded: false))]
+        let request = ActionTrial<Mailroom>.Request(commands: commands, arrival: arrival)
+        return trial.actions(of: request, on: Mailroom(), at: .epoch, version: 1)?.count
+      }
+      let early: Instant = clock.now()
+      #expect(actionCount(arrivingAt: early) != nil)
+      #expect(actionCount(arrivingAt: early) != nil)
+      #expect(actionCount(arrivingAt: clock.now()) == nil)
+      await cluster.clock.sleep(for: .seconds(1))
+      #expect(actionCount(arrivingAt: clock.now()) != nil)
     }
   }
 

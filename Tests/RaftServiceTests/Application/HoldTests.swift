@@ -76,7 +76,8 @@ struct HoldTests {
         for id in cluster.ids { try await cluster.crash(id) }
         for id in cluster.ids { try await cluster.restart(id) }
         try await cluster.charge(Charge(name: "later"))
-        #expect(try await cluster.ends(after: 60).count == 3 && warningCount() == formerCount)
+        #expect(try await cluster.ends(after: 60).count == 3)
+        #expect(warningCount() == formerCount)
       }
     }
   }

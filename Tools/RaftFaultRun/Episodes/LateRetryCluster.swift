@@ -42,8 +42,7 @@ enum LateRetryCluster<Machine: JournalMachine> {
   private static func disturb(_ cluster: Cluster, _ random: inout SeededGenerator) async throws {
     let id: NodeID = random.pick(cluster.ids)
     try await random.happens(oneIn: 2) ? cluster.stop(id) : cluster.crash(id)
-    if random.happens(oneIn: 3) { try await cluster.empty(id) }
-    try await cluster.restart(id)
+    try await random.happens(oneIn: 3) ? cluster.empty(id) : cluster.restart(id)
     try await cluster[id].waitUntilReady()
   }
 }
