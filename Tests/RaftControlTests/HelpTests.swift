@@ -16,7 +16,7 @@ struct HelpTests {
   @Test(
     "Every subcommand is listed with its summary, and has --help with usage and an example",
     arguments: [
-      "raft-kv": 21, "sensor-fleet": 14, "raftctl": 36, "raft-sim": 9, "raft-bench": 15,
+      "raft-kv": 21, "sensor-fleet": 14, "raftctl": 38, "raft-sim": 9, "raft-bench": 16,
       "raft-chaos": 5, "raft-endurance": 2,
     ])
   func subcommands(program: String, count: Int) async throws {

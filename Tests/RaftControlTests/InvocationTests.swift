@@ -103,7 +103,8 @@ struct InvocationTests {
         "recover": "[GROUP] [ADDR]", "promote": "ID ADDR",
         "demote": "ID ADDR", "rebalance": "ADDR", "state": "SOURCE", "skip": "ITEM ADDR",
         "timers": words.count == 1 ? "ADDR" : "ID ADDR", "query": "SQL ADDR",
-        "effects": words.count == 1 ? "ADDR" : "ID ADDR", "migrate": "ADDR",
+        "effects": ["retry", "remove"].contains(words.last) ? "ID ADDR" : "ADDR",
+        "migrate": "ADDR",
       ][words[0]]
     #expect(
       Invocation.help(on: subcommand).contains("Usage: raftctl \(subcommand) \(operand ?? "DIR")"))

@@ -28,7 +28,7 @@ struct JobTests {
         try database.execute(
           "INSERT INTO log VALUES (\(step.effectOutcome?.failure)); DELETE FROM later")
       case .createTable: try database.execute("CREATE TABLE later (a)")
-      case .cancel: step.cancelEffect("job")
+      case .cancel: step.cancelEffect("job", keepingCompletion: false)
       }
     }
   }

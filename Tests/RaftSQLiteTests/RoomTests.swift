@@ -368,7 +368,7 @@ struct RoomTests {
         try await cluster[1].write(Remove(name: "\(name)"))
         try await cluster.advance(by: .seconds(2))
       }
-      if load == .key { try await cluster.advance(by: .seconds(600)) }
+      if load == .key { try await cluster.advance(by: .seconds(86_400)) }
       try await add(count)
     }
   }

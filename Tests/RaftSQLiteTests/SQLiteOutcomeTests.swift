@@ -110,7 +110,8 @@ struct SQLiteOutcomeTests {
     let ids = Guarded([String]())
     for delay in [100, 200] {
       try await TestCluster.run(
-        machine: Self.machine, servers: 1, configure: { $1.restore = path },
+        machine: Self.machine, servers: 1,
+        configure: { ($1.restore, $1.resumesAfterRestore) = (path, true) },
         alongside: { server in
           await server.node.clock.sleep(for: .seconds(delay))
           try await server.performEffects { _, id in ids.withLock { $0.append(id) } }

@@ -34,7 +34,7 @@ struct ServiceFormatTests {
   }
 
   @Test(
-    "Twelve values of the byte after the mark are envelopes, and each is written as it was read")
+    "Thirteen values of the byte after the mark are envelopes, and each is written as it was read")
   func forms() throws {
     let (key, limit) = ("01000000 6b 0300000000000000 0400000000000000", "05000000")
     let (fence, stamp) = ("01000000 6c 0500000000000000", "0700000000000000 0200000000000000")
@@ -42,7 +42,7 @@ struct ServiceFormatTests {
       "01 bf6572656e6577bf646e616d65616c65636c61696d09656c656173659f001b0de0b6b3a7640000ffffff"
     let bodies: [UInt8: String] = [
       0: "", 1: key, 2: fence, 3: key + fence, 4: renewal, 9: key + limit, 11: key + limit + fence,
-      12: renewal, 32: stamp, 33: "", 64: stamp + "00", 128: "02" + stamp,
+      12: renewal, 32: stamp, 33: "", 34: stamp, 64: stamp + "00", 128: "02" + stamp,
     ]
     for form in UInt8.min...UInt8.max {
       for body in bodies[form].map({ [$0] }) ?? Array(bodies.values) {

@@ -140,7 +140,7 @@ import Testing
     try await TestCluster.run(Counter()) { cluster in
       let server = try await cluster.follower
       #expect(try await server.write(1, key: "k") == 1)
-      try await cluster.advance(by: .seconds(599))
+      try await cluster.advance(by: .seconds(86_399))
       #expect(try await server.write(1, key: "k") == 1)
       try await cluster.advance(by: .seconds(2))
       #expect(try await server.write(1, key: "k") == 2)

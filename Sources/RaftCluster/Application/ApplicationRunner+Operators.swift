@@ -180,9 +180,9 @@ extension ApplicationRunner {
   {
     let deadline = self.node.clock.deadline(in: limit)
     let application = try await self.current(within: limit)
+    let stamp: Stamp? = application.stamp(ofEffect: id) ?? Stamp(text: id[...])
     let due = application.read { state in
-      let stamp = application.stamp(ofEffect: id) ?? Stamp(text: id[...])
-      return stamp.flatMap { state.timers[$0] == nil ? nil : $0 } ?? state.timersByID[Text(id)]
+      stamp.flatMap { state.timers[$0] == nil ? nil : $0 } ?? state.timersByID[Text(id)]
         ?? stamp.flatMap(state.currentStamp(of:))
     }
     guard let due else { return false }
@@ -226,7 +226,7 @@ extension ApplicationRunner {
   }
 
   /// Writes an operator's entry through the leader, and returns whether it had any effect.
-  func write(
+  private func write(
     _ entry: ApplicationEntry, of application: ApplicationService, until deadline: Deadline
   ) async throws(ClusterError) -> Bool {
     try self.requireApplicationEntries(in: application)

@@ -87,11 +87,11 @@ extension ApplicationRunner {
   /// Pauses the side effects of a queue, or all of them.
   package func pauseEffects(in queue: String?, within limit: Duration) async throws(ClusterError) {
     let deadline: Deadline = self.node.clock.deadline(in: limit)
-    let application: ApplicationService = try await self.current(within: limit)
+    _ = try await self.current(within: limit)
     guard await self.forwarding.versions.isLackedByNone(.holds) else {
       throw ClusterError(.unsupported, "a pause needs release 0.8.0 of the library on all members")
     }
-    _ = try await self.write(.pause(queue: queue), of: application, until: deadline)
+    try await self.changeHolds(by: .pause(queue: queue), until: deadline)
   }
 
   /// Ends the pause of a queue, or all holds.
@@ -100,6 +100,13 @@ extension ApplicationRunner {
     let application: ApplicationService = try await self.current(within: limit)
     // Release 0.7.0 cannot read the entry. After a rollback to it, only some replicas may have a hold.
     if application.holds == nil, await !self.forwarding.versions.isLackedByNone(.holds) { return }
-    _ = try await self.write(.resume(queue: queue), of: application, until: deadline)
+    try await self.changeHolds(by: .resume(queue: queue), until: deadline)
+  }
+
+  private func changeHolds(by entry: ApplicationEntry, until deadline: Deadline)
+    async throws(ClusterError)
+  {
+    let _: Bool = try await self.forwarding.write(
+      WriteEnvelope(.application(entry)), within: max(deadline.remaining, .zero))
   }
 }

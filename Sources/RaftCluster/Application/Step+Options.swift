@@ -92,7 +92,7 @@ extension Step {
   ///
   /// If the effect has no completion, the task of a running attempt is cancelled, but may still reach the receiver.
   public func cancelEffect(_ name: String) {
-    self.cancelEffect(name, keepingCompletion: self.followsNewRules)
+    self.cancelEffect(name, keepingCompletion: self.keepsCompletions)
   }
 
   /// Cancels the pending side effect with this name, if there is one, and can drop its completion.
@@ -103,6 +103,13 @@ extension Step {
   ///     and the task of a running attempt is cancelled. The application then cannot learn whether it has succeeded.
   public func cancelEffect(_ name: String, keepingCompletion: Bool) {
     self.add(keepingCompletion ? .cancelKeepingCompletion(name: name) : .cancelEffect(name: name))
+  }
+
+  /// Whether a cancellation keeps the completion by default; release 0.6.0 cannot read such an action.
+  private var keepsCompletions: Bool {
+    guard let actions = self.context.actions, !actions.undoesFailures else { return true }
+    return actions.isEvaluating
+      && actions.obstacle.current(.cancelKeepingCompletion(name: "")) == nil
   }
 
   /// `false` for an entry from before the rule of whole operations, whose replay must ask for what its leader did.
@@ -127,7 +134,7 @@ extension Step {
     }
     guard let bytes = self.encode("an effect", by: { $1.encode(effect) }) else { return }
     // The request alone would drop the completion of the effect that it replaces.
-    if let name, self.followsNewRules { self.add(.cancelKeepingCompletion(name: name)) }
+    if let name, self.keepsCompletions { self.add(.cancelKeepingCompletion(name: name)) }
     self.add(options == EffectOptions() ? .perform(bytes) : .request(bytes, options))
   }
 }

@@ -44,14 +44,15 @@ struct AcceptedWorkTests {
 
   @Test("Only an effect that needs an operator is an error in the log output, and only once")
   func logOutput() async throws {
-    try await Mailroom.run(servers: 1) { cluster, _ in
+    try await Mailroom.run { cluster, _ in
       func errorCount() -> Int { cluster.logRecords.count { $0.message == "effect given up" } }
       try await cluster[1].write(Mailroom.Act.send(["gone, with a completion"]))
       try await cluster.advance(by: .seconds(100))
       #expect(errorCount() == 0)
       try await cluster[1].write(Mailroom.Act.send(["gone"], isRecorded: false))
       try await cluster.advance(by: .seconds(100))
-      try await cluster.restart(cluster.crash(.leader))
+      for id in cluster.ids { try await cluster.crash(id) }
+      for id in cluster.ids { try await cluster.restart(id) }
       try await cluster.advance(by: .seconds(100))
       #expect(errorCount() == 1)
     }

@@ -187,11 +187,11 @@ struct EffectOutcomeTests {
   func logLines() async throws {
     try await Checkout.run(servers: 1) { cluster, _ in
       try await cluster.charge(
-        Charge(name: "a", failureCount: 1, queue: "once", attempts: 1),
+        Charge(name: "a", failureCount: 1, queue: "once", attempts: 1, isKept: true),
         Charge(name: "b", failureCount: 1, queue: "twice", attempts: 2),
         Charge(name: "c", failureCount: 1, queue: "always"))
       #expect(
-        try await cluster.ends(after: 50) == ["a givenUp 1", "b succeeded 2", "c succeeded 2"])
+        try await cluster.ends(after: 50) == ["a givenUp 1 kept", "b succeeded 2", "c succeeded 2"])
       func queues(of message: String) -> [String] {
         cluster.logRecords.filter { $0.message == message }.map { $0.fields["queue"] ?? "" }
           .sorted()

@@ -31,7 +31,7 @@ struct EffectPolicyTests {
       #expect(pauses == [1, 2, 4])
       #expect(try await Self.ends(in: cluster) == ["d 4 Down()"])
       #expect(try await cluster[1].pendingEffects().isEmpty)
-      #expect(cluster.logRecords.count { $0.message == "effect given up" } == 1)
+      #expect(!cluster.logRecords.contains { $0.message == "effect given up" })
     }
   }
 
@@ -90,15 +90,15 @@ struct EffectPolicyTests {
     }
   }
 
-  @Test("A cancellation ends the attempt and its retries, and no completion follows")
+  @Test("A cancellation that drops the completion ends the attempt and its retries")
   func cancellation() async throws {
     try await Mailroom.run { cluster, log in
       try await cluster[1].write(Act.send(["s", "d", "w"]))
       try await cluster.wait { log.texts.count == 3 }
       _ = try await cluster[1].write(contentsOf: [Act.cancel("s"), .cancel("d"), .cancel("none")])
-      // The same name replaces an effect.
+      // The name is free for another effect.
       _ = try await cluster[1].write(contentsOf: [
-        Act.send(["w"]), .send(["never"]), .cancel("never"),
+        Act.cancel("w"), .send(["w"]), .send(["never"]), .cancel("never"),
       ])
       try await cluster.advance(by: .seconds(5))
       #expect(log.running.isEmpty && log.texts.sorted() == ["d", "s", "w", "w"])

@@ -1,4 +1,4 @@
-import RaftPlatform
+import RaftConcurrency
 import RaftService
 
 #if SQLite
@@ -17,7 +17,9 @@ protocol CostlyMachine: StateMachine {
   static func call(_ kind: OverloadBench.CallKind, by client: RaftClient<Self>) -> Call
 }
 
-private func block(for milliseconds: Int) { usleep(UInt32(milliseconds) * 1000) }
+private func block(for milliseconds: Int) {
+  _ = Monitor(()).wait(atMost: Int64(milliseconds) * 1_000_000) { _ in Bool?.none }
+}
 
 private func configure(_ options: inout ServerOptions) {
   options.allowsClients = true
