@@ -100,7 +100,7 @@ package final class ApplicationService: Sendable {
   /// Whether ``ApplicationState/hasKeptExtraDeadLetter`` was set since ``takeNeedForNotice()``.
   private let needsNotice = Atomic(false)
   /// Whether the node leads; after a restart, it can have the vote of its former leadership without leading.
-  private let isLeader: @Sendable () -> Bool
+  let isLeader = GuardedClosure<@Sendable () -> Bool>({ false })
   /// Whether the state machine can roll a command back, because the leader evaluates it first.
   let canRollBack: Bool
   /// Records the application's first programming error, such as nondeterministic actions.
@@ -115,7 +115,6 @@ package final class ApplicationService: Sendable {
       reserveSize: node.disk.reserveSize)
     self.limits = limits
     self.writeLog = node.log
-    self.isLeader = { [weak node] in node?.isLeader == true }
     self.budgetNumber = limits.eventBudget?.nextNumber()
     self.canRollBack = Machine.self is any ChangeMachine.Type
     self.mistakes = ApplicationMistakes(Application.self, self.buffer, log: node.log)
@@ -239,7 +238,7 @@ package final class ApplicationService: Sendable {
     settingTimer due: Timestamp? = nil, _ body: (inout ApplicationState) -> Void
   ) {
     var losses: EffectLosses?
-    defer { if let losses, self.isLeader() { self.log(losses) } }
+    defer { if let losses, self.isLeader.current() { self.log(losses) } }
     self.change { state in
       state.earliestNewTimer.lower(to: due)
       // Trim before adding the new events, so that a large one is not dropped at once.
@@ -464,7 +463,7 @@ package final class ApplicationService: Sendable {
       state.replicated.holds.isAfterRestore && state.leadership != nil
         && state.leadership == state.reached
     }
-    guard isHeld, self.isLeader() else { return }
+    guard isHeld, self.isLeader.current() else { return }
     let remedy: String =
       "compare the state with the outside world, then run 'raftctl effects resume'"
     self.log(.warning, "effects and timers are held since a restore", ["remedy": remedy])

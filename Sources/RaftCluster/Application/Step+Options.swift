@@ -1,4 +1,5 @@
 public import Raft
+import RaftConcurrency
 
 // Recurring timers, and side effects with a name, a queue, a policy or a completion. An argument outside its
 // range gets the nearest valid value, since dropping the action would leave the operation half done.

@@ -108,6 +108,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     if self.pipeline != nil {
       self.application?.buffer.obstacle.replace { [weak self] in self?.obstacle(to: $0) }
     }
+    self.application?.isLeader.replace { [weak self] in self?.node.isLeader == true }
     self.applier.logUndoNotice = { [weak self] in self?.logUndoNotice() ?? false }
     node.checkState(
       onCommands: { [weak self] in self?.startComparing() },
