@@ -13,15 +13,19 @@ struct OfferedLoad: Sendable {
     var failureCount: Int = 0
     var successTimes = LatencyHistogram()
     var rejectionTimes = LatencyHistogram()
+
+    var endCount: Int { self.successCount + self.rejectionCount + self.failureCount }
   }
 
   let clock: any NodeClock
   let call: @Sendable () async throws -> Void
 
-  /// Returns the calls per second of callers that each wait for their response.
-  func capacity(of callerCount: Int) async throws -> Double {
-    let start: Instant = self.clock.now()
-    let count: Int = try await withThrowingTaskGroup(of: Int.self) { callers in
+  /// Returns the most calls per second that succeed.
+  ///
+  /// Callers that wait for their responses can leave a server idle in between, so a short overload follows them.
+  func capacity(callerCount: Int) async throws -> Double {
+    var start: Instant = self.clock.now()
+    let count: Int = try await withThrowingTaskGroup(of: Int.self) { [start] callers in
       for _ in 0..<callerCount {
         callers.addTask {
           var count: Int = 0
@@ -34,27 +38,33 @@ struct OfferedLoad: Sendable {
       }
       return try await callers.reduce(0, +)
     }
-    return Double(count) / ((self.clock.now() - start) / .seconds(1))
+    let waiting: Double = Double(count) / ((self.clock.now() - start) / .seconds(1))
+    start = self.clock.now()
+    let tally: Tally = await self.offer(rate: 2.5 * waiting, for: .seconds(4)).tally
+    return max(waiting, Double(tally.successCount) / ((self.clock.now() - start) / .seconds(1)))
   }
 
   /// Offers the load, and returns its tally and how long after its end a further call has succeeded.
+  ///
+  /// Each call has a task of its own, since a task group takes quadratic time for so many.
   func offer(rate: Double, for duration: Duration) async -> (tally: Tally, recovery: Duration) {
     let tally = Guarded(Tally())
     let start: Instant = self.clock.now()
     let lastThird: Range<Instant> = start + duration * 2 / 3..<start + duration
-    let recovery: Duration = await withDiscardingTaskGroup { calls in
-      var count: Int = 0
-      while case let now = self.clock.now(), now < lastThird.upperBound, !Task.isCancelled {
-        while Double(count) <= rate * ((now - start) / .seconds(1)) {
-          calls.addTask { await self.measure(into: tally, countingLateIn: lastThird) }
-          count += 1
-        }
-        await self.clock.sleep(for: .milliseconds(2))
+    var count: Int = 0
+    while case let now = self.clock.now(), now < lastThird.upperBound, !Task.isCancelled {
+      while Double(count) <= rate * ((now - start) / .seconds(1)) {
+        Task.detached { await self.measure(into: tally, countingLateIn: lastThird) }
+        count += 1
       }
-      while (try? await self.call()) == nil, !Task.isCancelled {
-        await self.clock.sleep(for: .milliseconds(50))
-      }
-      return self.clock.now() - lastThird.upperBound
+      await self.clock.sleep(for: .milliseconds(2))
+    }
+    while (try? await self.call()) == nil, !Task.isCancelled {
+      await self.clock.sleep(for: .milliseconds(50))
+    }
+    let recovery: Duration = self.clock.now() - lastThird.upperBound
+    while tally.withLock({ $0.endCount }) < count, !Task.isCancelled {
+      await self.clock.sleep(for: .milliseconds(10))
     }
     return (tally.withLock { $0 }, recovery)
   }

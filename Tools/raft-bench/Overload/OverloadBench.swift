@@ -25,10 +25,10 @@ struct OverloadBench: Sendable {
     ],
     text: """
       Three durable servers with default options run in this process. The capacity is the rate of up
-      to 256 callers that each wait for their response. Calls are then offered at a fixed rate. A row
-      has the share of the capacity that succeeds in the last third of that time, the 99th percentiles
-      of the times of successes and of rejections, the number of calls that fail in another way, and
-      how long after the load a further call has succeeded.
+      to 256 callers that wait for their responses, or of a short overload if that is higher. Calls are
+      then offered at a fixed rate. A row has the share of the capacity that succeeds in the last third
+      of that time, the 99th percentiles of the times of successes and of rejections, the number of calls
+      that fail in another way, and how long after the load a further call has succeeded.
       """, examples: ["raft-bench overload", "raft-bench overload --state sqlite --at client"])
 
   private let state: State
@@ -96,7 +96,7 @@ struct OverloadBench: Sendable {
       var rows: [[String]] = []
       for cost in self.costs {
         let load = OfferedLoad(clock: server.node.clock) { try await call(cost) }
-        let capacity: Double = try await load.capacity(of: min(max(2000 / cost, 2), 256))
+        let capacity: Double = try await load.capacity(callerCount: min(max(2000 / cost, 2), 256))
         for factor in self.loads {
           guard stop.current == nil else { throw BenchFailure("the benchmark was stopped") }
           // The server forgets the former overload meanwhile.
