@@ -35,7 +35,7 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
 
   /// What the library's own decisions need to know beyond the kind.
   package enum Cause: String, Sendable {
-    case noLeader, tooLate, slowQuery, encryption, witness, otherCluster, ownDisk, busy
+    case noLeader, tooLate, slowQuery, encryption, witness, otherCluster, ownDisk, busy, crowded
   }
 
   /// The cause.

@@ -26,7 +26,8 @@ struct CallCounts {
   mutating func begin(_ call: ClientRequest, connectionsMax: Int?) throws(ClusterError) {
     if let connectionsMax, let obstacle = self.obstacle(to: call, connectionsMax: connectionsMax) {
       throw ClusterError(
-        .overloaded, "\(obstacle) are waiting: raise ServerOptions.transport.connectionsMax")
+        .overloaded, "\(obstacle) are waiting: raise ServerOptions.transport.connectionsMax",
+        cause: .crowded)
     }
     self.add(1, for: call)
   }

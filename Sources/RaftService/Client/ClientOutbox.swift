@@ -64,7 +64,7 @@ final class ClientOutbox: Sendable {
 
   /// While this many batches have no response, the next one waits for further parts.
   private static let inFlightMax = 2
-  /// The longest such wait.
+  /// The longest such wait, for each eight batches without a response; a slow server so gets larger batches.
   private static let delay = Duration.milliseconds(1)
 
   private let clock: any NodeClock
@@ -104,14 +104,14 @@ final class ClientOutbox: Sendable {
   /// Sends a batch with the parts that have joined it while this task was being scheduled, and then
   /// each batch that has waited for this response.
   private func flush(_ outcome: Promise<Outcome>, _ send: Send) async {
-    let isDelayed = self.state.withLock { state in
+    let delay: Duration? = self.state.withLock { state in
       guard state.inFlight >= Self.inFlightMax,
         let index = state.open.firstIndex(where: { $0.outcome === outcome })
-      else { return false }
+      else { return nil }
       state.open[index].isDelayed = true
-      return true
+      return Self.delay * max(state.inFlight / 8, 1)
     }
-    if isDelayed { await self.clock.sleep(for: Self.delay) }
+    if let delay { await self.clock.sleep(for: delay) }
     var next = self.state.withLock { $0.take { $0.outcome === outcome } }
     while let open = next {
       let result = await send(open.attempt, open.batch)

@@ -117,7 +117,9 @@ extension ClientRouter {
       case .redirection, .final, .noRoute: self.lastSilence = self.lastSilence ?? failure.error
       }
       // A request that waits for room in the cluster must not make the others look too many.
-      if [.overloaded, .storageFull].contains(failure.error.kind), failure.error.cause != .busy {
+      if [.overloaded, .storageFull].contains(failure.error.kind),
+        ![.busy, .crowded].contains(failure.error.cause)
+      {
         self.gate.take()?.leave(isServed: false)
       }
       // The query is slow, not the server, so more short attempts would only waste the deadline.
