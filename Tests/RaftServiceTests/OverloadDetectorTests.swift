@@ -10,6 +10,9 @@ struct OverloadDetectorTests {
   private struct Model {
     private var detector = OverloadDetector()
     private var arrivals = Deque<Int>()
+    /// Whether the worker takes all calls that wait, and ends them together.
+    var endsBatches: Bool = false
+    private var batchCount: Int = 0
     private var progress: Int = 0
     private var servedCount: Int = 0
     private(set) var time: Int = 0
@@ -31,13 +34,15 @@ struct OverloadDetectorTests {
         }
       }
       self.time += 1
-      guard let cost, let first = self.arrivals.first else { return }
+      guard let cost, !self.arrivals.isEmpty else { return }
+      if self.progress == 0 { self.batchCount = self.endsBatches ? self.arrivals.count : 1 }
       self.progress += 1
-      guard self.progress >= cost else { return }
+      guard self.progress >= cost * self.batchCount else { return }
       self.progress = 0
-      self.arrivals.removeFirst()
-      self.servedCount += 1
-      self.ends.append((self.time, self.time - first))
+      self.servedCount += self.batchCount
+      for _ in 0..<self.batchCount {
+        self.ends.append((self.time, self.time - self.arrivals.removeFirst()))
+      }
     }
 
     /// Offers calls at a fixed rate.
@@ -62,6 +67,15 @@ struct OverloadDetectorTests {
     let rejectionCount: Int = model.rejectionCount
     model.offer(perSecond: 800 / cost, for: 5000, cost: cost)
     #expect(model.rejectionCount == rejectionCount)
+  }
+
+  @Test("Calls that end in batches do not let the queue run away", arguments: [3, 10])
+  func batches(factor: Int) {
+    var model = Model()
+    model.endsBatches = true
+    model.offer(perSecond: factor * 500, for: 60_000, cost: 2)
+    #expect(model.ends.count >= 27_000)
+    #expect(model.ends.allSatisfy { $0.time < 40_000 || $0.wait < 2500 })
   }
 
   @Test("A slight overload is found before calls time out")

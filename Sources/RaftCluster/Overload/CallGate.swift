@@ -7,14 +7,12 @@ import Synchronization
 /// It is an ``OverloadDetector`` for calls from any thread. A call that finds few others takes no
 /// lock, and does not read the clock.
 package final class CallGate: Sendable {
-  /// Fewer calls are never rejected.
-  private static var waitingMin: Int { 3 }
-
   private let subject: String
   private let clock: any NodeClock
   private let enteredCount = Atomic<Int>(0)
   private let servedCount = Atomic<Int>(0)
   private let abandonedCount = Atomic<Int>(0)
+  private let hasRejected = Atomic<Bool>(false)
   private let detector = Guarded(OverloadDetector())
 
   /// Creates a gate whose errors name the calls by a plural, such as "queries".
@@ -23,17 +21,31 @@ package final class CallGate: Sendable {
     self.clock = clock
   }
 
+  /// Whether a call has been rejected within the last second.
+  package var isShedding: Bool {
+    guard self.hasRejected.load(ordering: .relaxed) else { return false }
+    let now: Instant = self.clock.now()
+    let isShedding: Bool = self.detector.withLock { $0.isShedding(at: now) }
+    if !isShedding { self.hasRejected.store(false, ordering: .relaxed) }
+    return isShedding
+  }
+
   /// Counts a call until ``leave(isServed:)``, or throws `overloaded`.
-  package func enter(within limit: Duration) throws(ClusterError) {
+  ///
+  /// - Parameters:
+  ///   - limit: The time limit of the call.
+  ///   - runningMax: How many calls are served at once; so many and two more are always admitted.
+  package func enter(within limit: Duration, runningMax: Int = 1) throws(ClusterError) {
     let served: Int = self.servedCount.load(ordering: .relaxed)
     let left: Int = served + self.abandonedCount.load(ordering: .relaxed)
     let waiting: Int = self.enteredCount.wrappingAdd(1, ordering: .relaxed).oldValue - left
-    guard waiting >= Self.waitingMin else { return }
+    guard waiting >= runningMax + 2 else { return }
     let now: Instant = self.clock.now()
     let isAdmitted: Bool = self.detector.withLock { detector in
       detector.admits(within: limit, at: now) { self.counts }
     }
     guard !isAdmitted else { return }
+    self.hasRejected.store(true, ordering: .relaxed)
     self.leave(isServed: false)
     throw .busy(with: self.subject)
   }

@@ -12,7 +12,8 @@ import Raft
 /// stall is thus one period, however long. The queue has *grown* if it is longer than at its last
 /// growth by more than a period's work. After three growths, a call is rejected if it would wait
 /// for a third of its time limit at the recent pace. While calls are being rejected, a second is
-/// too long already, so that the queue is short when the overload ends.
+/// too long already, so that the queue is short when the overload ends. The pace is then an average
+/// over some seconds, since calls that end in batches would make single periods seem very fast.
 ///
 /// Callers that wait for each response before their next call fill the queue once, and are never
 /// rejected. The detector forgets its evidence whenever the queue is short, or has settled
@@ -32,8 +33,11 @@ struct OverloadDetector: Sendable {
 
   private var periodStart = Instant(nanoseconds: .min / 2)
   private var servedBeforePeriod: Int = 0
-  /// How many calls the last period has served.
+  /// How many calls the last two periods have served.
   private var periodCount: Int = 0
+  private var previousCount: Int = 0
+  /// The calls and the time of the periods since the queue was short; older ones weigh less.
+  private var average: (count: Double, seconds: Double) = (0, 0)
   /// The calls per second of the last two periods; the faster one counts, as the other may have stalled.
   private var rates: (last: Double, previous: Double) = (0, 0)
   private var growthCount: Int = 0
@@ -56,6 +60,9 @@ struct OverloadDetector: Sendable {
     return self.examine(counts(), limit, at: now)
   }
 
+  /// Whether a call has been rejected within the last second.
+  func isShedding(at now: Instant) -> Bool { now < self.sheddingEnd }
+
   @inline(never)
   private mutating func examine(_ counts: Counts, _ limit: Duration, at now: Instant) -> Bool {
     if now >= self.periodStart + Self.periodMin,
@@ -64,24 +71,37 @@ struct OverloadDetector: Sendable {
       self.endPeriod(counts, at: now)
     }
     guard self.growthCount >= Self.growthsMax else { return true }
-    let wait: Duration = now < self.sheddingEnd ? min(limit / 3, Self.waitMax) : limit / 3
-    let lengthMax: Double = max(self.rates.last, self.rates.previous) * (wait / .seconds(1))
-    guard Double(counts.waiting) >= lengthMax,
-      counts.waiting >= Self.periodsAdmitted * max(self.periodCount, 1)
+    var rate: Double = max(self.rates.last, self.rates.previous)
+    var wait: Duration = limit / 3
+    var periodCount: Int = self.periodCount
+    if self.isShedding(at: now) {
+      rate = self.average.count / self.average.seconds
+      wait = min(wait, Self.waitMax)
+      periodCount = min(periodCount, self.previousCount)
+    }
+    guard Double(counts.waiting) >= rate * (wait / .seconds(1)),
+      counts.waiting >= Self.periodsAdmitted * max(periodCount, 1)
     else { return true }
     self.sheddingEnd = now + Self.waitMax
     return false
   }
 
   private mutating func endPeriod(_ counts: Counts, at now: Instant) {
+    self.previousCount = self.periodCount
     self.periodCount = counts.served - self.servedBeforePeriod
     let seconds: Double = (now - self.periodStart) / .seconds(1)
     self.rates = (Double(self.periodCount) / seconds, self.rates.last)
+    // A long period may have been idle, and must soon be forgotten too.
+    let span: Double = min(seconds, 5)
+    let weight: Double = 1 / (1 + span / 2)
+    self.average.count = self.average.count * weight + self.rates.last * span
+    self.average.seconds = self.average.seconds * weight + span
     self.periodStart = now
     self.servedBeforePeriod = counts.served
     if counts.waiting <= 2 * self.periodCount, now >= self.sheddingEnd {
       self.growthCount = 0
       self.lengthAtGrowth = 0
+      self.average = (0, 0)
     } else if counts.waiting > self.lengthAtGrowth + self.periodCount {
       self.growthCount += 1
       self.lengthAtGrowth = counts.waiting

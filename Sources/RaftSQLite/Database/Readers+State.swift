@@ -33,7 +33,7 @@ extension Readers {
     var lastJobNumber: UInt64 = 0
 
     /// How many queries may run at once.
-    var countMax: Int { self.host == nil ? 8 : DatabaseBudget.queriesMax.database }
+    var countMax: Int { self.host == nil ? Readers.countMax : DatabaseBudget.queriesMax.database }
 
     /// Whether other databases of a host wait for a thread.
     var isThreadNeeded: Bool { self.host != nil && self.threads?.isSaturated != false }

@@ -28,6 +28,8 @@ final class Readers: Sendable {
     "table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo",
     "foreign_key_list", "foreign_key_check", "integrity_check", "quick_check",
   ]
+  /// How many queries of a server run at once.
+  static var countMax: Int { 8 }
   /// Whether the current task pauses between its queries, so that buffering pages still pays off.
   static let isPaced = TaskLocal(wrappedValue: false)
 

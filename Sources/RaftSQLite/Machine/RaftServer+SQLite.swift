@@ -95,15 +95,31 @@ extension RaftServer {
     _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
   ) async throws -> Value where Machine == SQLiteMachine<Command> {
     let deadline = self.node.clock.deadline(in: limit)
+    var hasEntered: Bool = false
+    var isServed: Bool = false
+    func enterGate() throws(ClusterError) {
+      guard shedsLoad, !hasEntered else { return }
+      try self.queryGate.enter(within: limit, runningMax: Readers.countMax)
+      hasEntered = true
+    }
+    defer { if hasEntered { self.queryGate.leave(isServed: isServed) } }
+    // The wait for a leader is no overload, but during one, the excess should not cost that work.
+    if self.queryGate.isShedding { try enterGate() }
     let store = try await self.durableStore(consistency, within: limit) as SQLiteStore
     while true {
       guard await store.readers.awaitCommit(within: max(deadline.remaining, .seconds(1))) else {
         try Task.checkCancellation()
         throw ClusterError(.unavailable, "timeout: the last writes are not in the database yet")
       }
+      try enterGate()
+      isServed = true
       do {
-        return try await store.query(
-          named: name, within: limit, through: shedsLoad ? self.queryGate : nil, body)
+        return try await store.query(named: name, within: limit, body)
+      } catch let error
+        where error is CancellationError || (error as? SQLiteError)?.isTimeout == true
+      {
+        isServed = false
+        throw error
       } catch let error as StorageError where error == .storeClosed || store.hasFailed {
         // Another server can respond.
         let reason = error == .storeClosed ? self.node.stopReason : error.message

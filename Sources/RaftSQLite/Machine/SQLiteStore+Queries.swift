@@ -23,20 +23,6 @@ extension SQLiteStore {
     try await self.query(named: .closure, within: limit, body)
   }
 
-  /// Runs a query unless the gate rejects it.
-  func query<Value: Sendable>(
-    named name: CallName?, within limit: Duration, through gate: CallGate?,
-    _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
-  ) async throws -> Value {
-    try gate?.enter(within: limit)
-    var isServed: Bool = true
-    defer { gate?.leave(isServed: isServed) }
-    do { return try await self.query(named: name, within: limit, body) } catch {
-      isServed = !(error is CancellationError) && (error as? SQLiteError)?.isTimeout != true
-      throw error
-    }
-  }
-
   /// Runs a query, and measures its body under a name; without one, the body may measure itself.
   func query<Value: Sendable>(
     named name: CallName?, within limit: Duration,
