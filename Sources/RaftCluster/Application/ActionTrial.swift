@@ -147,16 +147,16 @@ extension Forwarding {
       case .rejected(let error): errors.append(error)
       case .dependsOnQueues where !needsTrial: errors.append(nil)
       case .dependsOnQueues:
-        let passes: Bool = await self.passesTrial(
+        let passes: Bool? = await self.passesTrial(
           .init(commands: call.commands, arrival: arrival), until: deadline)
-        errors.append(passes ? nil : .fullBacklog)
+        errors.append(passes == true ? nil : .fullBacklog)
       }
     }
     return errors
   }
 
-  /// Returns whether a trial shows that the commands add to no full queue.
-  func passesTrial(_ request: ActionTrial<Machine>.Request, until deadline: Deadline) async -> Bool
+  /// Returns whether a trial shows that the commands add to no full queue; `nil` if no copy can be made in time.
+  func passesTrial(_ request: ActionTrial<Machine>.Request, until deadline: Deadline) async -> Bool?
   {
     guard let trial, let application else { return false }
     while true {
@@ -176,7 +176,7 @@ extension Forwarding {
       }
       guard let result else { return false }
       if let actions = result { return !application.addsToFullQueue(actions) }
-      guard trial.nextCopy < deadline.end, !Task.isCancelled else { return false }
+      guard trial.nextCopy < deadline.end, !Task.isCancelled else { return nil }
       await self.node.clock.sleep(until: trial.nextCopy)
     }
   }

@@ -15,8 +15,8 @@ import RaftCoordination
 /// So the backlog can grow to twice its limit, but a queue is *full* once it holds as much as is left
 /// of that. Between the two limits, a command's queues decide if they can be found out: on SQLite the
 /// leader rolls the command back, and in memory it is first tried on a copy (``ActionTrial``). A timer
-/// that fails this check is retried as other failed timers are. So timers are checked only if a receiver
-/// seems to be down. Otherwise the backlog soon shrinks, and all timers with the name wait in their order.
+/// that fails this check is retried as other failed timers are. So timers are checked only if the receiver
+/// of their long queue seems to be down. Otherwise the backlog soon shrinks, and all timers with the name wait in their order.
 ///
 /// Admission decides only what enters the log, never what an entry does. So replicas need not agree
 /// on it, and commands that are already in flight may exceed a limit.
@@ -90,10 +90,12 @@ extension ApplicationService {
       if self.isShortOfMemory(state.pendingMemory) { return .rejected(.fullBacklog) }
       let long: Set<String?> = queues.filter { self.isLong($0, in: state) }
       guard !long.isEmpty else { return .admitted }
-      let isStuck: Bool =
-        state.pending.retryCount > 0 || !state.pending.givenUp.isEmpty
-        || !state.holds.queues.isEmpty
-      return isStuck && long != [nil] && self.queueRoom(in: state) > 0
+      let isStuck: Bool = long.contains { queue in
+        guard let queue else { return false }
+        return state.pending.retried[queue] > 0 || state.holds.queues[Text(queue)] != nil
+          || state.pending.unfinished[queue] > state.pending.backlog[queue]
+      }
+      return isStuck && self.queueRoom(in: state) > 0
         ? .dependsOnQueues : .rejected(.fullBacklog)
     }
   }

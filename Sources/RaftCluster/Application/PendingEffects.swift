@@ -32,6 +32,8 @@ struct PendingEffects: Sendable {
   private(set) var backlog = QueueLoads()
   /// The same with the effects in ``givenUp``, which no other limit bounds.
   private(set) var unfinished = QueueLoads()
+  /// The part of the ``backlog`` that waits for a retry.
+  private(set) var retried = QueueLoads()
   /// The load of the ended effects that their retry policy keeps, by queue.
   private(set) var kept = QueueLoads()
   /// The number of ended effects that their retry policy keeps.
@@ -129,7 +131,10 @@ struct PendingEffects: Sendable {
     }
     guard effect.phase == .tried else { return }
     self.attempts[Stamp(time: effect.nextAttempt, number: effect.order)] = value
-    if effect.nextAttempt > .epoch { self.retryCount += sign }
+    if effect.nextAttempt > .epoch {
+      self.retryCount += sign
+      self.retried.add(load, to: effect.options?.queue)
+    }
     self.backlog.add(load, to: effect.options?.queue)
     self.unfinished.add(load, to: effect.options?.queue)
     guard let queue = effect.options?.queue.map(Text.init) else { return }

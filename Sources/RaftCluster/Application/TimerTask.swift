@@ -397,12 +397,13 @@ struct TimerTask<Machine: StateMachine> {
         if isPaced, !hasDiskRoom, !self.mayUseReserve(timer, command) {
           throw ClusterError(.storageFull, ApplicationState.TimerFailure.noRoom)
         }
-        if isPaced, self.application.checksQueuesOfTimer(named: { commandName(of: command) }),
-          await !self.runner.forwarding.passesTrial(
+        if isPaced, self.application.checksQueuesOfTimer(named: { commandName(of: command) }) {
+          let passes: Bool? = await self.runner.forwarding.passesTrial(
             .init(commands: [command], timer: (due, timer), arrival: start),
-            until: self.clock.deadline(in: start + .seconds(1) - self.clock.now()))
-        {
-          throw ClusterError.fullBacklog
+            until: self.clock.deadline(in: Outbox.tick))
+          // Without a copy for its trial, the timer waits for a later round.
+          guard let passes else { break }
+          guard passes else { throw ClusterError.fullBacklog }
         }
         let needed: Int = Machine.version(of: command)
         guard batch.isEmpty || max(needed, inForce) == max(version, inForce) else { break }
