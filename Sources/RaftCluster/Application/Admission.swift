@@ -16,7 +16,8 @@ import RaftCoordination
 /// of that. Between the two limits, a command's queues decide if they can be found out: on SQLite the
 /// leader rolls the command back, and in memory it is first tried on a copy (``ActionTrial``). A timer
 /// that fails this check is retried as other failed timers are. So timers are checked only if the receiver
-/// of their long queue seems to be down. Otherwise the backlog soon shrinks, and all timers with the name wait in their order.
+/// of their long queue seems to be down. Otherwise the backlog soon shrinks, and all timers with the
+/// name wait in their order.
 ///
 /// Admission decides only what enters the log, never what an entry does. So replicas need not agree
 /// on it, and commands that are already in flight may exceed a limit.
