@@ -160,6 +160,10 @@ struct CarelessEpisodeTests {
   func history(seed: UInt64) async throws {
     try await CarelessCluster.run(of: FaultRun(seed: seed))
   }
+
+  @Test(
+    "A replica does not take the state of a changed build that has yet to check its last digest")
+  func uncheckedState() async throws { try await CarelessCluster.run(of: FaultRun(seed: 970_237)) }
 }
 
 @Suite("The episode of retries after hours", .timeLimit(.minutes(30)))

@@ -61,7 +61,7 @@ extension EngineDriver {
 extension Repairer {
   /// Asks each peer once for a snapshot that is as new as the machine's state, and lets the worker take the first one.
   ///
-  /// A peer supplies none while it has diverged, and builds none while it checks a digest.
+  /// A peer supplies none while it has diverged, and none with a state whose digest it has yet to check.
   fileprivate func replaceState() async {
     let worker: MachineWorker = self.core.worker
     // A snapshot of the wrong state must not be stored after the right one.

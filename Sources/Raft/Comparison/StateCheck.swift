@@ -126,6 +126,9 @@ package final class StateCheck: Sendable {
     }
   }
 
+  /// The index of the last request, until its digest is applied.
+  var uncheckedRequest: LogIndex? { self.state.withLock { $0.open?.index } }
+
   /// Waits until the digests that have been applied are checked.
   func settle() async { await self.state.withLock { $0.settled }?.value() }
 

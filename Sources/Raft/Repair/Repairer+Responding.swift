@@ -121,12 +121,17 @@ extension Repairer {
     async throws(StorageError) -> SnapshotTransfer?
   {
     let applied = self.core.board.latest.applied
-    guard var snapshot = try await self.latestSnapshot(), snapshot.meta.lastLogID.index >= index
-    else {
+    let latest: (any StoredSnapshot)? = try await self.latestSnapshot()
+    // With a state from after a request for a digest, the peer could not check that digest any more.
+    let check: StateCheck? = self.core.worker.stateCheck
+    let unchecked: LogIndex? = check?.uncheckedRequest
+    guard var snapshot = latest, snapshot.meta.lastLogID.index >= index else {
       // The peer asks again.
-      if applied.nextIndex > index { self.core.post(.input(.snapshotRequested)) }
+      if applied.nextIndex > index, unchecked == nil { self.core.post(.input(.snapshotRequested)) }
       return nil
     }
+    if let unchecked, snapshot.meta.lastLogID.index >= unchecked { return nil }
+    guard await check?.matchesAppliedDigests() != false else { return nil }
     if request.isWitness {
       return SnapshotTransfer(meta: snapshot.meta.withheld, reader: PieceReader([]))
     }
