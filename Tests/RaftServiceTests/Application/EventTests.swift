@@ -57,6 +57,7 @@ struct EventTests {
       try await TestCluster.run(Alarms(), configure: restore) { cluster in
         let server = try await cluster.follower
         #expect(try await server.pendingEffects(within: .generous).map(\.id) == effects)
+        try await server.resumeEffects()
         // The position is rejected while it is ahead, and when another event has its number.
         for _ in 0..<2 {
           let error = await #expect(throws: ClusterError.self) {
