@@ -154,6 +154,11 @@ final class Deployment<Server: DeployedServer> {
     try await self.awaitHealth()
     try await self.requireLockAndBackup()
     try await self.requireService()
+    // The other bursts are drawn by chance, and faults may have failed them all.
+    self.requests.append(
+      self.cluster.task { [load = self.loads[0], access = self.accesses[0]] in
+        await load.request(access, burstingOneIn: 1)
+      })
     for load in self.loads { load.state.withLock { $0.isWriting = false } }
     for task in self.requests { try await self.cluster.wait(for: task) }
     if self.plan.uses(.clients) {
