@@ -103,6 +103,17 @@ struct OverloadDetectorTests {
     #expect(model.rejectionCount == 0)
   }
 
+  @Test("A few calls that are stuck while others pass do not begin rejections", arguments: [0, 32])
+  func stuckCalls(lengthMin: Int) {
+    var detector = OverloadDetector()
+    detector.lengthMin = lengthMin
+    let admissions: [Bool] = (0..<10).map { second in
+      let now = Instant(nanoseconds: Int64(second) * 1_000_000_000)
+      return detector.admits(within: .seconds(10), at: now) { (3 * second, second) }
+    }
+    #expect(admissions.contains(false) == (lengthMin == 0))
+  }
+
   @Test("A queue that has grown slowly and has settled is no evidence at a later stall")
   func settledQueue() {
     var model = Model()

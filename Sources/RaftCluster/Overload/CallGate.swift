@@ -15,10 +15,16 @@ package final class CallGate: Sendable {
   private let hasRejected = Atomic<Bool>(false)
   private let detector = Guarded(OverloadDetector())
 
-  /// Creates a gate whose errors name the calls by a plural, such as "queries".
-  package init(for subject: String, clock: any NodeClock) {
+  /// Creates a gate.
+  ///
+  /// - Parameters:
+  ///   - subject: A plural by which its errors name the calls, such as "queries".
+  ///   - clock: Measures the pace of the calls.
+  ///   - lengthMin: How many calls must wait for rejections to begin.
+  package init(for subject: String, clock: any NodeClock, lengthMin: Int = 0) {
     self.subject = subject
     self.clock = clock
+    self.detector.withLock { $0.lengthMin = lengthMin }
   }
 
   /// Whether a call has been rejected within the last second.

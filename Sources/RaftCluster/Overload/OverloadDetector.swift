@@ -31,6 +31,9 @@ struct OverloadDetector: Sendable {
   /// So many periods' work is always admitted, since a call may need that long without any queue.
   private static var periodsAdmitted: Int { 3 }
 
+  /// Rejections do not begin while the queue is shorter.
+  var lengthMin: Int = 0
+
   private var periodStart = Instant(nanoseconds: .min / 2)
   private var servedBeforePeriod: Int = 0
   /// How many calls the last two periods have served.
@@ -78,6 +81,8 @@ struct OverloadDetector: Sendable {
       rate = self.average.count / self.average.seconds
       wait = min(wait, Self.waitMax)
       periodCount = min(periodCount, self.previousCount)
+    } else if counts.waiting < self.lengthMin {
+      return true
     }
     guard Double(counts.waiting) >= rate * (wait / .seconds(1)),
       counts.waiting >= Self.periodsAdmitted * max(periodCount, 1)

@@ -26,14 +26,19 @@ extension ClientRouter {
   /// A request that a busy server rejects is retried, so without these the excess would wait in the
   /// client until it timed out. Each kind has its own gate, since a failover stalls only some kinds.
   struct Gates: Sendable {
+    /// A few requests that are stuck at a failed server, while others pass, would look like a slow queue.
+    private static var lengthMin: Int { 32 }
+
     private let writes: CallGate
     private let confirmedQueries: CallGate
     private let localQueries: CallGate
 
     init(clock: any NodeClock) {
-      self.writes = CallGate(for: "the client's writes", clock: clock)
-      self.confirmedQueries = CallGate(for: "the client's queries", clock: clock)
-      self.localQueries = CallGate(for: "the client's queries", clock: clock)
+      self.writes = CallGate(for: "the client's writes", clock: clock, lengthMin: Self.lengthMin)
+      self.confirmedQueries = CallGate(
+        for: "the client's queries", clock: clock, lengthMin: Self.lengthMin)
+      self.localQueries = CallGate(
+        for: "the client's queries", clock: clock, lengthMin: Self.lengthMin)
     }
 
     subscript(job: Job) -> CallGate? {
@@ -116,7 +121,8 @@ extension ClientRouter {
         if !isLate || self.lastResponse == nil { self.lastResponse = failure.error }
       case .redirection, .final, .noRoute: self.lastSilence = self.lastSilence ?? failure.error
       }
-      // A request that waits for room in the cluster must not make the others look too many.
+      // A request that waits for a failover, or for room in the cluster, must not make the others look too many.
+      if failure.cause == .silence { self.gate.take()?.leave(isServed: false) }
       if [.overloaded, .storageFull].contains(failure.error.kind),
         ![.busy, .crowded].contains(failure.error.cause)
       {
