@@ -16,12 +16,13 @@ struct FaultRunTests {
   private static func run(
     _ steps: [FaultStep], with features: Features, checkingEachStep: Bool = false,
     filling: FaultRun.Filling = .oneDisk, episodes: [Episode] = [],
-    trapTimer: HazardousTimer.Form? = nil
+    trapTimer: HazardousTimer.Form? = nil, burstingAtEachStep: Bool = false
   ) async -> String {
     var run = FaultRun(seed: 1)
     (run.serverCount, run.steps, run.features) = (3, steps, features)
     (run.checksEachStep, run.fillings) = (checkingEachStep, [filling])
     run.episodes = episodes
+    run.burstsAtEachStep = burstingAtEachStep
     run.trapTimers = [trapTimer]
     let lines = Guarded("\(run)\n")
     do { try await run.run { line in lines.withLock { $0 += line + "\n" } } } catch {
@@ -47,7 +48,8 @@ struct FaultRunTests {
     let features: Features = [.clients, .latency, .balancer]
     let report: String = await Self.run(
       [.isolation, .pause, .powerCutInWrite],
-      with: features + (hosts ? [.hosts] : []) + (sqlite ? [.sqlite] : []))
+      with: features + (hosts ? [.hosts] : []) + (sqlite ? [.sqlite] : []), burstingAtEachStep: true
+    )
     #expect(
       report.contains("bursts have ended: ") && !report.contains("bursts have ended: 0 plain"))
   }

@@ -154,11 +154,6 @@ final class Deployment<Server: DeployedServer> {
     try await self.awaitHealth()
     try await self.requireLockAndBackup()
     try await self.requireService()
-    // The other bursts are drawn by chance, and faults may have failed them all.
-    self.requests.append(
-      self.cluster.task { [load = self.loads[0], access = self.accesses[0]] in
-        await load.request(access, burstingOneIn: 1)
-      })
     for load in self.loads { load.state.withLock { $0.isWriting = false } }
     for task in self.requests { try await self.cluster.wait(for: task) }
     if self.plan.uses(.clients) {
@@ -218,7 +213,8 @@ final class Deployment<Server: DeployedServer> {
   func beginRequests(for time: Duration) async {
     let (load, access) = (self.loads[0], self.accesses[0])
     self.requests.append(self.cluster.task { await load.request(access) })
-    self.requests.append(self.cluster.task { await load.request(access, burstingOneIn: 3) })
+    let odds: Int = self.plan.burstsAtEachStep ? 1 : 3
+    self.requests.append(self.cluster.task { await load.request(access, burstingOneIn: odds) })
     await self.cluster.clock.sleep(for: time)
   }
 

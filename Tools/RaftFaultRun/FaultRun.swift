@@ -58,6 +58,8 @@ package struct FaultRun: Sendable, CustomStringConvertible {
   var episodes: [Episode]
   /// Whether the availability is checked after each step, and not after half of them.
   var checksEachStep = false
+  /// Whether a burst of queries begins before and after each step, and not at a third of those times.
+  var burstsAtEachStep: Bool = false
   /// What a step with a full disk may do.
   var fillings: [Filling] = [.oneDisk, .oneDisk, .byOtherProgram, .byOwnWrites]
   /// The timers in which a step with a trap may put that; `nil` stands for a write.

@@ -53,7 +53,7 @@ extension ClientRouter {
   }
 
   /// Starts a greeting in a task of its own, which outlives the request that needed it.
-  private func greetAside(_ address: String) -> Promise<Result<ServerList.Session, Failure>> {
+  func greetAside(_ address: String) -> Promise<Result<ServerList.Session, Failure>> {
     let result = Promise<Result<ServerList.Session, Failure>>()
     Task(executorPreference: self.clock.taskExecutor) {
       do throws(Failure) {

@@ -123,9 +123,7 @@ extension ClientRouter {
       }
       // A request that waits for a failover, or for room in the cluster, must not make the others look too many.
       if failure.cause == .silence { self.gate.take()?.leave(isServed: false) }
-      if [.overloaded, .storageFull].contains(failure.error.kind),
-        ![.busy, .crowded].contains(failure.error.cause)
-      {
+      if [.overloaded, .storageFull].contains(failure.error.kind), !failure.error.isBusy {
         self.gate.take()?.leave(isServed: false)
       }
       // The query is slow, not the server, so more short attempts would only waste the deadline.

@@ -4,7 +4,8 @@ import RaftCluster
 /// The order in which a client tries the servers for one group, or for a cluster without groups.
 ///
 /// The client stays with the first server until that fails, and then moves it to the end. Writes
-/// and local queries go to the leader first, once it is known to be reachable.
+/// and local queries go to the leader first, once it is known to be reachable. During an overload,
+/// an ``OverloadRoute`` has the last word.
 ///
 /// A route holds only the state that differs between groups, so that one group's errors and
 /// redirects do not affect another. The set of servers, and which of them are unresponsive, comes
@@ -16,7 +17,7 @@ struct GroupRoute {
   ///
   /// It is shorter because replies to queries do not report a change of leader.
   private static let querySessionLifetime = Duration.seconds(3)
-  /// The minimum time between two probes of the same reported leader.
+  /// The minimum time between two probes of the same server.
   private static let probeInterval = Duration.seconds(5)
 
   /// The servers, in the order in which to try them.
@@ -27,10 +28,12 @@ struct GroupRoute {
   private var sessions: [String: ServerList.Session] = [:]
   /// The leader, if it has responded to a greeting; writes and local queries go there first.
   private(set) var leader: String?
-  /// When each server was last greeted because another had named it as the leader.
+  /// When each server was last greeted in the background.
   private var probes: [String: Instant] = [:]
   /// For each server, the start of the current run of attempts that callers have cancelled.
   private var abandoned: [String: Instant] = [:]
+  /// `nil` unless requests have lately been rejected because they came too fast.
+  var overload: OverloadRoute?
 
   init(_ members: ServerList.Members) {
     self.members = members
@@ -59,6 +62,7 @@ struct GroupRoute {
   mutating func begin(_ session: ServerList.Session, with address: String) {
     self.keepOnlyMembers()
     self.sessions[address] = session
+    self.overload?.avoided.remove(address)
   }
 
   /// Drops the servers that have left or that only a redirect has named, and appends the new ones.
@@ -69,7 +73,7 @@ struct GroupRoute {
     self.sessions = self.sessions.filter { known.contains($0.key) }
   }
 
-  /// Returns whether to greet a reported leader now, and records the probe if so.
+  /// Returns whether to greet a reported leader or an avoided server now, and records the probe if so.
   ///
   /// Probes are rate-limited because the client may be unable to reach that server.
   mutating func shouldProbe(_ address: String, at now: Instant) -> Bool {
@@ -85,6 +89,12 @@ struct GroupRoute {
   /// Records that a server has returned a result, which ends its run of cancelled attempts.
   mutating func noteResult(of address: String) {
     if !self.abandoned.isEmpty { self.abandoned[address] = nil }
+  }
+
+  /// Records that a server, or the client itself, has rejected a request because too many came.
+  mutating func noteOverload(at now: Instant) {
+    self.overload = self.overload ?? OverloadRoute(at: now)
+    self.overload?.noteRejection(at: now)
   }
 
   /// Records a cancelled attempt, and returns whether it counts as a failure of the server.

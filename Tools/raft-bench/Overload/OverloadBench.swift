@@ -21,6 +21,8 @@ struct OverloadBench: Sendable {
       Help.Option("cost", "MS", "How long a call blocks its thread. Default: 1, 20 and 200."),
       Help.Option("load", "N", "The multiple of the capacity. Default: 1, 3 and 10."),
       Help.Option("seconds", "N", "How long each load lasts. Default: 30."),
+      Help.Option(
+        "running", "N", "How many of the three servers go on running: 2 or 3. Default: 3."),
       Help.Option("port", "N", "The first of the three ports of the servers. Default: 24691."),
     ],
     text: """
@@ -37,6 +39,7 @@ struct OverloadBench: Sendable {
   private let costs: [Int]
   private let loads: [Int]
   private let duration: Duration
+  private let runningCount: Int
   private let peers: [String]
 
   init(_ arguments: Arguments) throws {
@@ -46,6 +49,7 @@ struct OverloadBench: Sendable {
     self.costs = try arguments.number("cost", in: 1...1000).map { [$0] } ?? [1, 20, 200]
     self.loads = try arguments.number("load", in: 1...100).map { [$0] } ?? [1, 3, 10]
     self.duration = .seconds(try arguments.number("seconds", in: 1...3600) ?? 30)
+    self.runningCount = try arguments.number("running", in: 2...3) ?? 3
     let port: Int = try arguments.number("port", in: 1024...32765) ?? 24691
     self.peers = (0..<3).map { "127.0.0.1:\(port + $0)" }
   }
@@ -86,6 +90,7 @@ struct OverloadBench: Sendable {
       defer { group.cancelAll() }
       for server in servers { group.addTask { try await server.run() } }
       for server in servers { try await server.waitUntilReady() }
+      if self.runningCount < servers.count { await servers.last { !$0.node.isLeader }?.shutdown() }
       let client = try RaftClient<Machine>(self.peers)
       let wantsLeader: Bool = self.entrance == .leader
       let server: RaftServer<Machine> =
