@@ -436,3 +436,43 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: kv, instance: a}
             exp_annotations: {summary: "a knows groups that take no writes: run raftctl groups."}
+  # Prometheus' default of a scrape each minute. The fault of a lasts, and that of b is a single burst.
+  - interval: 1m
+    input_series:
+      - {series: "raft_writes_refused_total{job='kv',instance='a'}", values: 0x5 60+60x15}
+      - {series: "raft_writes_failed_total{job='kv',instance='a',reason='overloaded'}", values: 0x5 60+60x15}
+      - {series: "raft_writes_failed_total{job='kv',instance='a',reason='unavailable'}", values: 0+1x21}
+      - {series: "raft_slow_calls_total{job='kv',instance='a',kind='query',name='report'}", values: 0x5 2+2x15}
+      - {series: "raft_writes_committed_total{job='kv',instance='a'}", values: 0+600x21}
+      - {series: "raft_quorum_contact{job='kv',instance='a'}", values: 1x21}
+      - {series: "raft_ready{job='kv',instance='a'}", values: 1x21}
+      - {series: "raft_writes_refused_total{job='other',instance='b'}", values: 0x5 600x15}
+      - {series: "raft_writes_failed_total{job='other',instance='b',reason='overloaded'}", values: 0x5 600x15}
+      - {series: "raft_writes_committed_total{job='other',instance='b'}", values: 0+600x21}
+      - {series: "raft_quorum_contact{job='other',instance='b'}", values: 1x21}
+      - {series: "raft_ready{job='other',instance='b'}", values: 1x21}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RaftWritesRejected}
+      - eval_time: 8m30s
+        alertname: RaftWritesRejected
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv, instance: a}
+            exp_annotations: {summary: "The leader a rejects writes."}
+      - {eval_time: 5m, alertname: RaftWritesFailing}
+      - eval_time: 8m30s
+        alertname: RaftWritesFailing
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv, instance: a, reason: overloaded}
+            exp_annotations: {summary: "Writes at a fail as overloaded: run raftctl status."}
+      - {eval_time: 5m, alertname: RaftOverloaded}
+      - eval_time: 11m30s
+        alertname: RaftOverloaded
+        exp_alerts:
+          - exp_labels: {severity: page, job: kv, instance: a, reason: overloaded}
+            exp_annotations: {summary: "a rejects writes for overload: run raftctl status."}
+      - {eval_time: 5m, alertname: RaftCallsSlow}
+      - eval_time: 11m30s
+        alertname: RaftCallsSlow
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: kv, kind: query, name: report}
+            exp_annotations: {summary: "The query report of kv is often slow: run raftctl top."}

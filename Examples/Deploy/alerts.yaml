@@ -1,5 +1,6 @@
 # Alert rules for Prometheus; list this file under `rule_files`. Each cluster must be a job of its own.
 # The severity `page` means that writes fail or data is at risk; `ticket` can wait for working hours.
+# The rules suit scrapes that are up to a minute apart, which is Prometheus' default.
 groups:
   - name: raft-page
     rules:
@@ -14,15 +15,20 @@ groups:
         for: 30s
         labels: {severity: page}
         annotations: {summary: "No server of {{ $labels.job }} leads a majority."}
+      # With a scrape each minute, the rate of one minute has no value, so these rules then take the last two samples.
+      # The rate of five minutes would outlast `for`, and page for a single failure.
       - alert: RaftWritesRejected
-        expr: rate(raft_writes_refused_total[1m]) > 0 and raft_quorum_contact == 1
+        expr: >
+          (rate(raft_writes_refused_total[1m]) or irate(raft_writes_refused_total[5m])) > 0
+          and raft_quorum_contact == 1
         for: 2m
         labels: {severity: page}
         annotations: {summary: "The leader {{ $labels.instance }} rejects writes."}
       - alert: RaftWritesFailing
         expr: >
-          rate(raft_writes_failed_total{reason!="quota"}[1m])
-          > on (job) group_left 0.01 * sum by (job) (rate(raft_writes_committed_total[1m]))
+          (rate(raft_writes_failed_total{reason!="quota"}[1m]) or irate(raft_writes_failed_total{reason!="quota"}[5m]))
+          > on (job) group_left
+          0.01 * sum by (job) (rate(raft_writes_committed_total[1m]) or irate(raft_writes_committed_total[5m]))
           and ignoring (reason) raft_ready == 1
         for: 2m
         labels: {severity: page}
@@ -33,7 +39,9 @@ groups:
         labels: {severity: page}
         annotations: {summary: "Commits at {{ $labels.instance }} are slow: run raftctl status."}
       - alert: RaftOverloaded
-        expr: rate(raft_writes_failed_total{reason="overloaded"}[1m]) > 0
+        expr: >
+          (rate(raft_writes_failed_total{reason="overloaded"}[1m])
+          or irate(raft_writes_failed_total{reason="overloaded"}[5m])) > 0
         for: 5m
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} rejects writes for overload: run raftctl status."}
