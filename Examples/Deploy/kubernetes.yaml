@@ -1,3 +1,5 @@
+# Needs the secrets raft-kv-members and raft-kv-operator. docs/operating/deploying.md makes them.
+---
 # For clients: the ready servers.
 apiVersion: v1
 kind: Service
@@ -83,6 +85,9 @@ spec:
             - --advertise-raft-addr=$(POD).$(DOMAIN):22001
             - --peers=raft-kv-0.$(DOMAIN):22001,raft-kv-1.$(DOMAIN):22001,raft-kv-2.$(DOMAIN):22001
             - --cluster-name=$(NAMESPACE)-raft-kv
+            - --tls=/tls/members
+            - --tls-names=dns
+            - --tls-members=*.$(DOMAIN)
             - --forward-writes
             - --allow-operators
             - --shutdown-delay=5000
@@ -93,10 +98,12 @@ spec:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: DOMAIN, value: "raft-kv-peers.$(NAMESPACE).svc" }
+            - { name: RAFTCTL_TLS, value: /tls/client-admin }
           ports: [{ name: api, containerPort: 21001 }, { name: raft, containerPort: 22001 }]
-          startupProbe: { httpGet: { path: /livez, port: api }, periodSeconds: 2, failureThreshold: 300 }
-          livenessProbe: { httpGet: { path: /livez, port: api }, timeoutSeconds: 5 }
-          readinessProbe: { httpGet: { path: /readyz, port: api }, periodSeconds: 2 }
+          # The probes need no certificate.
+          startupProbe: { httpGet: { path: /livez, port: api, scheme: HTTPS }, periodSeconds: 2, failureThreshold: 300 }
+          livenessProbe: { httpGet: { path: /livez, port: api, scheme: HTTPS }, timeoutSeconds: 5 }
+          readinessProbe: { httpGet: { path: /readyz, port: api, scheme: HTTPS }, periodSeconds: 2 }
           resources: { requests: { cpu: 250m, memory: 512Mi } }
           securityContext:
             readOnlyRootFilesystem: true
@@ -105,6 +112,11 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/raft-kv }
             - { name: backups, mountPath: /var/lib/raft-kv-backups }
+            - { name: members, mountPath: /tls/members, readOnly: true }
+            - { name: operator, mountPath: /tls/client-admin, readOnly: true }
+      volumes:
+        - { name: members, secret: { secretName: raft-kv-members, defaultMode: 0440 } }
+        - { name: operator, secret: { secretName: raft-kv-operator, defaultMode: 0440 } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

@@ -16,7 +16,7 @@ RUN sed -i '/"swift-raft"/s|path: "[^"]*"|path: "/swift-raft"|' Package.swift \
     && strip --strip-debug -o /out/$product /build/release/$product || exit; done
 
 FROM docker.io/library/debian:bookworm-slim
-# URLSession needs libcurl4 even in a static build, and ca-certificates for HTTPS.
+# The program sends with libcurl4, even in a static build. It and rclone need ca-certificates for HTTPS.
 RUN apt-get update \
   && apt-get install -y --no-install-recommends ca-certificates curl libcurl4 libsqlite3-0 libssl3 rclone tini \
   && rm -rf /var/lib/apt/lists/* \
@@ -36,4 +36,5 @@ ENV RAFT_DIRECTORY=/var/lib/webhooks/data \
 EXPOSE 7200 8200 9200
 # The kernel drops the signals that process 1 does not handle, such as a SIGTERM during the start.
 ENTRYPOINT ["tini", "--"]
+# At this address the API needs the variable API_TOKEN. That is a secret, so do not set it in the image.
 CMD ["webhooks", "[::]:8200"]

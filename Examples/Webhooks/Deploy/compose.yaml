@@ -1,10 +1,11 @@
-# Three servers on one machine. Build the image and write bucket.env first, then run: docker compose up -d --wait
+# Three servers on one machine. Build the image, and write api.env and bucket.env first.
+# Then run: docker compose up -d --wait
 name: webhooks
 
 x-image: &image ${IMAGE:-webhooks:1}
 
 x-options: &options
-  # The only receivers of messages, as HOST or HOST:PORT with commas. Without this line, clients can choose any.
+  # The only receivers of messages, as HOST or HOST:PORT with commas. Without this line, none is allowed.
   ALLOWED_RECEIVERS: 127.0.0.1:9000
   RAFT_PEERS: server1:7200,server2:7200,server3:7200
   RAFT_CLUSTER_NAME: ${COMPOSE_PROJECT_NAME}
@@ -16,14 +17,15 @@ x-options: &options
   RAFT_BACKUP_DAILY_RETENTION: 30d
   RAFT_BACKUP_COMMAND: >-
     nice rclone copyto %p backups:%f
-    --no-check-dest --s3-no-check-bucket --s3-no-head --s3-no-head-object
+    --no-check-dest --s3-no-head-object
     --retries 1 --low-level-retries 2 --contimeout 5s --timeout 30s
 
 x-volumes: [&members "members:/tls/members:ro", &operator "operator:/tls/client-admin:ro"]
 
 x-server: &server
   image: *image
-  env_file: bucket.env
+  # api.env sets API_TOKEN, which clients of the API must send.
+  env_file: [api.env, bucket.env]
   read_only: true
   tmpfs: [/tmp]
   restart: unless-stopped

@@ -1,4 +1,4 @@
-# Needs the secrets webhooks-members, webhooks-operator and webhooks-bucket.
+# Needs the secrets webhooks-members, webhooks-operator, webhooks-api and webhooks-bucket.
 # docs/operating/deploying.md in swift-raft makes them.
 ---
 # For clients: the ready servers.
@@ -82,7 +82,8 @@ spec:
           image: registry.example/webhooks:1
           envFrom: [{ secretRef: { name: webhooks-bucket } }]
           env:
-            # The only receivers of messages, as HOST or HOST:PORT with commas. Without this line, clients can choose any.
+            - { name: API_TOKEN, valueFrom: { secretKeyRef: { name: webhooks-api, key: API_TOKEN } } }
+            # The only receivers of messages, as HOST or HOST:PORT with commas. Without this line, none is allowed.
             - { name: ALLOWED_RECEIVERS, value: "127.0.0.1:9000" }
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
@@ -99,7 +100,7 @@ spec:
             - name: RAFT_BACKUP_COMMAND
               value: >-
                 nice rclone copyto %p backups:%f
-                --no-check-dest --s3-no-check-bucket --s3-no-head --s3-no-head-object
+                --no-check-dest --s3-no-head-object
                 --retries 1 --low-level-retries 2 --contimeout 5s --timeout 30s
             - { name: RAFT_SHUTDOWN_DELAY, value: 5s }
             - { name: RAFT_LOG_FORMAT, value: json }
