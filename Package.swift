@@ -141,14 +141,16 @@ let package = Package(
     // Sources: the library, its lowest layer first.
     .target(name: "CRaftPlatform"),
     .target(name: "CRaftChecksum"),
+    // A target's name must be unique among all packages of an application, so these have a prefix.
     .systemLibrary(
-      name: "CRocksDB", pkgConfig: "rocksdb",
+      name: "CRaftRocksDB", path: "Sources/CRocksDB", pkgConfig: "rocksdb",
       providers: [.apt(["librocksdb-dev"]), .brew(["rocksdb"])]),
-    .target(name: "CRocksDBLog", dependencies: [.rocksDB("CRocksDB")]),
+    .target(name: "CRocksDBLog", dependencies: [.rocksDB("CRaftRocksDB")]),
     .systemLibrary(
-      name: "COpenSSL", pkgConfig: "openssl",
+      name: "CRaftOpenSSL", path: "Sources/COpenSSL", pkgConfig: "openssl",
       providers: [.apt(["libssl-dev"]), .brew(["openssl@3"])]),
-    .systemLibrary(name: "CSQLite", providers: [.apt(["libsqlite3-dev"])]),
+    .systemLibrary(
+      name: "CRaftSQLite", path: "Sources/CSQLite", providers: [.apt(["libsqlite3-dev"])]),
     module("RaftPlatform", on: ["CRaftPlatform"]),
     module("RaftConcurrency", on: ["RaftCollections", "RaftPlatform"]),
     module("RaftEngine"),
@@ -163,7 +165,7 @@ let package = Package(
     // Without its trait, it has only declarations that name the trait.
     module(
       "RaftTLS",
-      on: ["RaftPlatform", "RaftConcurrency", "RaftFiles", "RaftSockets", .tls("COpenSSL")]),
+      on: ["RaftPlatform", "RaftConcurrency", "RaftFiles", "RaftSockets", .tls("CRaftOpenSSL")]),
     module("RaftSessions", on: ["RaftCollections", "Raft", "RaftConcurrency"]),
     module("RaftCoordination", on: ["RaftCollections", "Raft", "RaftSessions", "RaftConcurrency"]),
     module(
@@ -180,7 +182,8 @@ let package = Package(
     module(
       "RaftRocksDBStore",
       on: [
-        "RaftPlatform", "Raft", "RaftCodec", "RaftFiles", "RaftConcurrency", .rocksDB("CRocksDB"),
+        "RaftPlatform", "Raft", "RaftCodec", "RaftFiles", "RaftConcurrency",
+        .rocksDB("CRaftRocksDB"),
         .rocksDB("CRocksDBLog"),
       ]),
     module("RaftStoreCoding", on: ["Raft", "RaftCodec"]),
@@ -207,7 +210,7 @@ let package = Package(
       "RaftSQLite",
       on: [
         "RaftPlatform", "Raft", "RaftService", "RaftCluster", "RaftCodec", "RaftCollections",
-        "RaftFiles", "RaftConcurrency", "RaftJSON", .sqlite("CSQLite"),
+        "RaftFiles", "RaftConcurrency", "RaftJSON", .sqlite("CRaftSQLite"),
       ]),
     // Products for tests.
     module(
@@ -275,7 +278,7 @@ let package = Package(
         "RaftConcurrency", "RaftHTTP", "RaftJSON", "RaftSockets", "RaftCommandLine", "RaftServing",
         "RaftService", "RaftStoreTesting", "RaftTCPTransport", "CRaftBench",
         .rocksDB("RaftRocksDBStore"),
-        .rocksDB("CRocksDB"), .sqlite("RaftSQLite"),
+        .rocksDB("CRaftRocksDB"), .sqlite("RaftSQLite"),
       ]),
     // Servers run with the library raft-faults before the system's; this program is without it.
     program(
@@ -370,7 +373,7 @@ let package = Package(
     tests(
       of: "RaftRocksDBStore",
       with: [
-        "Raft", "RaftFiles", "RaftStoreTesting", .rocksDB("CRocksDB"),
+        "Raft", "RaftFiles", "RaftStoreTesting", .rocksDB("CRaftRocksDB"),
       ],
       besides: ["Fixtures"]),
     // Empty unless the trait is on.
@@ -419,7 +422,7 @@ let package = Package(
       with: [
         "Raft", "RaftCluster", "RaftCommandLine", "RaftConcurrency", "RaftFileStore", "RaftFiles",
         "RaftMemoryStore", "RaftSockets", "RaftTesting", "TestServers", .sqlite("RaftSQLite"),
-        .tls("RaftTLS"), .tls("COpenSSL"),
+        .tls("RaftTLS"), .tls("CRaftOpenSSL"),
       ]),
     tests(
       of: "raft-freeze", named: "RaftReleaseTests",

@@ -130,16 +130,18 @@ static int close_other_descriptors(posix_spawn_file_actions_t *actions) {
 }
 
 // Gives the child its descriptors; returns an error number, or 0.
-static int arrange_descriptors(posix_spawn_file_actions_t *actions, int output, int errors) {
+static int arrange_descriptors(
+    posix_spawn_file_actions_t *actions, int input, int output, int errors) {
   // Copies come first: in a process that has closed its standard descriptors, these have low numbers.
-  int failure = output < 0 ? 0 : posix_spawn_file_actions_adddup2(actions, output, 1);
+  int failure = input < 0 ? 0 : posix_spawn_file_actions_adddup2(actions, input, 0);
+  if (failure == 0 && output >= 0) failure = posix_spawn_file_actions_adddup2(actions, output, 1);
   if (failure == 0 && errors >= 0) failure = posix_spawn_file_actions_adddup2(actions, errors, 2);
   if (failure == 0 && output < 0) {
     failure = posix_spawn_file_actions_addopen(actions, 1, "/dev/null", O_WRONLY, 0);
   }
   if (failure != 0) return failure;
   if (errors >= 0) {
-    failure = posix_spawn_file_actions_addopen(actions, 0, "/dev/null", O_RDONLY, 0);
+    if (input < 0) failure = posix_spawn_file_actions_addopen(actions, 0, "/dev/null", O_RDONLY, 0);
     return failure != 0 ? failure : close_other_descriptors(actions);
   }
 #ifdef __APPLE__
@@ -150,7 +152,7 @@ static int arrange_descriptors(posix_spawn_file_actions_t *actions, int output, 
 }
 
 int raft_spawn(
-    pid_t *process, char *const *words, char *const *environment, int output, int errors) {
+    pid_t *process, char *const *words, char *const *environment, int input, int output, int errors) {
   posix_spawn_file_actions_t actions;
   posix_spawnattr_t attributes;
   short flags = 0;
@@ -170,7 +172,7 @@ int raft_spawn(
   flags |= POSIX_SPAWN_CLOEXEC_DEFAULT;
 #endif
   posix_spawnattr_setflags(&attributes, flags);
-  int failure = arrange_descriptors(&actions, output, errors);
+  int failure = arrange_descriptors(&actions, input, output, errors);
   if (failure == 0) {
     failure = posix_spawnp(process, words[0], &actions, &attributes, words, environment);
   }

@@ -100,6 +100,28 @@ enum ByteClass {
     return value
   }
 
+  /// Whether bytes can become a string without a loss, by which different names would become the same.
+  static func isUTF8(_ bytes: some Collection<UInt8>) -> Bool {
+    bytes.allSatisfy { $0 < 0x80 } || String(validating: bytes, as: UTF8.self) != nil
+  }
+
+  /// Decodes percent-encoded bytes, and `+` as a space, as in forms.
+  static func percentDecoded(_ text: some Sequence<UInt8>) -> [UInt8] {
+    var bytes: [UInt8] = []
+    var rest = Array(text)[...]
+    while let byte = rest.popFirst() {
+      if byte == UInt8(ascii: "%"), rest.count >= 2, rest.first != UInt8(ascii: "+"),
+        let value = UInt8(String(decoding: rest.prefix(2), as: UTF8.self), radix: 16)
+      {
+        bytes.append(value)
+        rest = rest.dropFirst(2)
+      } else {
+        bytes.append(byte == UInt8(ascii: "+") ? ByteClass.space : byte)
+      }
+    }
+    return bytes
+  }
+
   static func text(_ bytes: UnsafeRawBufferPointer) -> String {
     // Nearly every request has this value, and it is too long for a string without an allocation.
     if bytes.count == self.json.utf8CodeUnitCount, let start = bytes.baseAddress,

@@ -2,7 +2,7 @@ public import RaftSockets
 
 /// A request: method, target, header fields and body.
 ///
-/// The whole body is in memory.
+/// The whole body is in memory. A server responds with 400 if a header field or the decoded target is not UTF-8.
 public struct HTTPRequest: Sendable {
   /// The method.
   public var method: HTTPMethod
@@ -97,20 +97,7 @@ public struct HTTPRequest: Sendable {
     return parts[2][start] == "/" ? parts[2][start...] : "/" + parts[2][start...]
   }
 
-  /// Decodes percent-encoded bytes, and `+` as a space, as in forms.
   private static func decoded(_ text: Substring.UTF8View) -> String {
-    var bytes: [UInt8] = []
-    var rest = Array(text)[...]
-    while let byte = rest.popFirst() {
-      if byte == UInt8(ascii: "%"), rest.count >= 2, rest.first != UInt8(ascii: "+"),
-        let value = UInt8(String(decoding: rest.prefix(2), as: UTF8.self), radix: 16)
-      {
-        bytes.append(value)
-        rest = rest.dropFirst(2)
-      } else {
-        bytes.append(byte == UInt8(ascii: "+") ? ByteClass.space : byte)
-      }
-    }
-    return String(decoding: bytes, as: UTF8.self)
+    String(decoding: ByteClass.percentDecoded(text), as: UTF8.self)
   }
 }

@@ -1,4 +1,3 @@
-import RaftPlatform
 import RaftSockets
 
 extension HTTPServer {
@@ -12,17 +11,13 @@ extension HTTPServer {
     /// `request.identity?.isAuthenticated`.
     case optional
   }
-
-  static func writeWarning(_ text: String) {
-    let line = Array("warning: \(text)\n".utf8)
-    _ = write(STDERR_FILENO, line, line.count)
-  }
 }
 
 extension HTTPServer.Configuration {
   /// These settings, with a screen that enforces ``clientCertificate``.
   var checkingCertificates: Self {
-    guard self.clientCertificate == .required else { return self }
+    let isRequired: Bool = self.clientCertificate.map { $0 == .required } ?? (self.security != nil)
+    guard isRequired else { return self }
     var checking = self
     checking.screen = { [screen] request in
       guard request.identity?.isAuthenticated != true else { return screen?(request) ?? .accept }
@@ -31,14 +26,5 @@ extension HTTPServer.Configuration {
       return .reject(.challenge(.unauthorized, reason))
     }
     return checking
-  }
-
-  func warnOfAnonymousClients(at address: SocketAddress) {
-    guard self.security != nil, self.clientCertificate == nil else { return }
-    self.warn(
-      """
-      the HTTP server at \(address) uses TLS, but admits clients without a certificate: set \
-      clientCertificate in its configuration to .required, or to .optional if you check clients yourself
-      """)
   }
 }

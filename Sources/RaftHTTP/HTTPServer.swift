@@ -48,19 +48,14 @@ public final class HTTPServer: Sendable {
     /// Check permissions here, so that clients without them cannot use up ``load``. Called on the
     /// loop's thread, with an empty body.
     public var screen: (@Sendable (HTTPRequest) -> Screening)?
-    /// Rejects the requests of foreign web pages before ``screen``; `nil`, the default, accepts them.
-    public var browserGuard: BrowserGuard?
+    /// Rejects the requests of foreign web pages before ``screen``; `nil` accepts them.
+    public var browserGuard: BrowserGuard? = BrowserGuard()
     /// How connections are encrypted; `nil`, the default, for plain text.
-    ///
-    /// Encryption alone admits every client: set ``clientCertificate``, too.
     public var security: ConnectionSecurity?
     /// Whether clients need a certificate.
     ///
-    /// `nil`, the default, is ``HTTPServer/ClientCertificate/optional``, and a server with ``security``
-    /// then writes a warning to standard error.
+    /// `nil`, the default, requires one if the server has ``security``.
     public var clientCertificate: ClientCertificate?
-    /// Takes that warning.
-    package var warn: @Sendable (String) -> Void = HTTPServer.writeWarning
     /// Called on the loop with the reason when the encryption of a connection fails.
     package var reportInsecurity: (@Sendable (SocketAddress, String) -> Void)?
     /// Whether the servers of a cluster connect to this port; they have priority over clients when
@@ -134,7 +129,6 @@ public final class HTTPServer: Sendable {
       core.onLoop.accepted(connection)
     }
     try await loop.run { core.onLoop.setListener(listener) }
-    configuration.warnOfAnonymousClients(at: listener.address)
     return HTTPServer(address: listener.address, core: core)
   }
 

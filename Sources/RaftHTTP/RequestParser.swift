@@ -78,6 +78,9 @@ package struct RequestParser {
           outcome = try fields.next(in: input, at: &offset, lines: &self.lines) {
             name, value throws(MalformedMessage) in
             try framing.note(name: name, value: value)
+            guard ByteClass.isUTF8(value) else {
+              throw .bad("the header field \(ByteClass.text(name)) is not UTF-8")
+            }
             head.headers.append(ByteClass.text(name), ByteClass.text(value))
           }
         }
@@ -142,6 +145,8 @@ package struct RequestParser {
     guard ByteClass.isTarget(target) else {
       throw .bad("the target is empty or has a character that must be percent-encoded")
     }
+    guard !target.contains(UInt8(ascii: "%")) || ByteClass.isUTF8(ByteClass.percentDecoded(target))
+    else { throw .bad("the percent-encoded text of the target is not UTF-8") }
     return RequestHead(
       method: HTTPMethod(rawValue: ByteClass.text(method)), target: ByteClass.text(target),
       version: try HTTPVersion(parsing: version))

@@ -226,7 +226,8 @@ extension RaftServer {
       group.addTask(executorPreference: self.executor) { await self.forwarding.run() }
       group.addTask {
         do throws(StorageError) {
-          await self.formation?.run(seed: try await self.seedAtStart())
+          await self.formation?.run(
+            seed: try await self.seedAtStart(), formerBackups: await self.formerBackupsAtStart())
         } catch {
           if !Task.isCancelled { fail(error) }
         }
@@ -237,6 +238,9 @@ extension RaftServer {
         }
       }
       group.addTask { await self.settleRelocation() }
+      if self.forwarding.changeStore != nil {
+        group.addTask { await LogEraser.run(on: self.node.clock) { [self] } }
+      }
       group.addTask {
         await self.directory?.rejoin(logger: self.logger) { try await self.waitUntilReady() }
       }

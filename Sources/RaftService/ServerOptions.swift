@@ -137,6 +137,14 @@ public struct ServerOptions: Sendable {
   }
   /// The encryption and the limits of TCP connections between servers.
   public var transport = TCPTransport.Configuration()
+  /// Whether the server may listen at other addresses than loopback without TLS; `false` by default.
+  ///
+  /// Anybody who reaches such a port can join the cluster, and read and change all its data. The value is
+  /// part of ``transport``.
+  public var allowsPlainText: Bool {
+    get { self.transport.allowsPlainText }
+    set { self.transport.allowsPlainText = newValue }
+  }
   /// Creates another transport than TCP; all servers need the same kind.
   ///
   /// The server closes it when it stops, and rejects any change of ``transport``. Addresses keep the

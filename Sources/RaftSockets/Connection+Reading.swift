@@ -3,7 +3,7 @@ import RaftPlatform
 extension Connection: EventSource {
   /// Stops reading; the network's flow control slows the peer down.
   public func pauseReading() {
-    guard self.isOpen, self.lingerBudget == nil, !self.isReadingPaused else { return }
+    guard self.isOpen, !self.isLingering, !self.isReadingPaused else { return }
     self.isReadingPaused = true
     self.updateInterest()
   }
@@ -81,19 +81,15 @@ extension Connection: EventSource {
   }
 
   func deliver(_ count: Int) {
-    guard let budget = self.lingerBudget else {
-      let bytes = UnsafeRawBufferPointer(rebasing: self.core.scratch[..<count])
-      self.handler?.connection(self, didReceive: bytes.bytes)
-      return
-    }
-    self.lingerBudget = budget - count
-    if budget < count { self.close(because: .finished) }
+    guard !self.isLingering else { return }
+    let bytes = UnsafeRawBufferPointer(rebasing: self.core.scratch[..<count])
+    self.handler?.connection(self, didReceive: bytes.bytes)
   }
 
   /// Handles the end of the socket, which an attacker can cause, too: an encrypted connection ends
   /// only by a sealed end.
   private func socketReachedEnd() {
-    guard let channel = self.channel, self.lingerBudget == nil else { return self.reachedEnd() }
+    guard let channel = self.channel, !self.isLingering else { return self.reachedEnd() }
     if !channel.isReady {
       self.securityFailure = "it ended within the handshake of TLS"
     }
@@ -103,7 +99,7 @@ extension Connection: EventSource {
   func reachedEnd() {
     self.hasReachedEnd = true
     self.updateInterest()
-    if self.lingerBudget == nil { self.handler?.connectionDidReachEnd(self) }
+    if !self.isLingering { self.handler?.connectionDidReachEnd(self) }
     guard self.isOpen else { return }
     self.closeIfBothEnded()
   }

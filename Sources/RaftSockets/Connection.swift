@@ -46,9 +46,8 @@ public final class Connection {
   var isReadingPaused = false
   var hasReceived = false
   var hasReachedEnd = false
-  /// Set by a graceful close: how many more received bytes are discarded before the connection is
-  /// closed.
-  var lingerBudget: Int?
+  /// Set by a graceful close, after which received bytes are discarded.
+  var isLingering: Bool = false
   var lingerTimer: TimerID?
   var lastRead: MonotonicTime
   var lastWrite: MonotonicTime
@@ -129,10 +128,10 @@ public final class Connection {
   ///
   /// Received bytes are discarded. If the connection were closed at once, the system would respond
   /// to them with a reset, which could destroy the last message before the peer has read it. After
-  /// the `linger` time, or 1 MiB of received bytes, the connection is closed in any case.
+  /// the `linger` time, the connection is closed in any case.
   public func closeGracefully(linger: Duration) {
-    guard self.isOpen, self.lingerBudget == nil else { return }
-    self.lingerBudget = 1 << 20
+    guard self.isOpen, !self.isLingering else { return }
+    self.isLingering = true
     self.lingerTimer = self.core.schedule(
       at: MonotonicClock.now().advanced(by: linger)
     ) { [weak self] in

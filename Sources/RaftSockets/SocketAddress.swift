@@ -100,6 +100,16 @@ public struct SocketAddress: Hashable, Sendable {
     }
   }
 
+  /// Why a port at this resolved address must not have plain text by default; `nil` for loopback.
+  package var objectionToPlainText: String? {
+    guard !self.isLoopback else { return nil }
+    return """
+      \(self) has no TLS, so anybody on the network could read and change all data: turn TLS on \
+      (transport.security, RAFT_TLS or --tls), or choose plain text for a network that you trust \
+      (allowsPlainText, RAFT_ALLOW_PLAIN_TEXT or --allow-plain-text)
+      """
+  }
+
   /// The same address without an IPv6 zone, which is only valid on this machine.
   package var withoutZone: SocketAddress {
     guard case .ipv6(let high, let low, _) = self.location else { return self }

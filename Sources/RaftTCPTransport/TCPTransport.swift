@@ -45,6 +45,10 @@ public final class TCPTransport: Transport {
     ///
     /// Servers then accept only the certificates of members; see `ConnectionSecurity.Names`.
     public var security: ConnectionSecurity?
+    /// Whether a port without ``security`` may listen at other addresses than loopback.
+    ///
+    /// Anybody who reaches such a port can join the cluster, and read and change all its data.
+    public var allowsPlainText: Bool = false
     /// Called with the reason when a connection is rejected or ends early; a few times a second at
     /// most.
     public var log: (@Sendable (String) -> Void)?
@@ -147,7 +151,8 @@ public final class TCPTransport: Transport {
   ///   - address: `host:port`; with port 0 the system chooses one.
   ///   - node: The node that handles the messages.
   ///   - group: The group that the messages to and from the node name; the same on all its servers.
-  /// - Throws: ``TCPTransportError`` if the port cannot be opened.
+  /// - Throws: ``TCPTransportError`` if the port cannot be opened, or would have plain text beyond
+  ///   loopback without ``Configuration/allowsPlainText``.
   public func open<Machine>(
     _ address: String, for node: RaftNode<Machine>, group: UInt64 = 0
   ) async throws(TCPTransportError) -> RaftPort {
@@ -190,6 +195,12 @@ public final class TCPTransport: Transport {
       ) {
         if let response = await ServiceRoute.respond(to: $0, by: services) { return response }
         return await handler.respond(to: $0)
+      }
+      if configuration.security == nil, !self.configuration.allowsPlainText,
+        let objection = server.address.objectionToPlainText
+      {
+        await server.shutdown(within: .zero)
+        throw TCPTransportError(objection)
       }
       return RaftPort(server, watch)
     } catch {

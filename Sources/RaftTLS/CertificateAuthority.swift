@@ -1,5 +1,5 @@
 #if TLS
-import COpenSSL
+import CRaftOpenSSL
 import RaftPlatform
 
 /// An authority for tests and for small clusters, with its key in a directory.

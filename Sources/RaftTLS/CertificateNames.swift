@@ -1,5 +1,5 @@
 #if TLS
-import COpenSSL
+import CRaftOpenSSL
 
 /// The names in a certificate.
 struct CertificateNames {

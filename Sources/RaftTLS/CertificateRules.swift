@@ -1,5 +1,5 @@
 #if TLS
-import COpenSSL
+import CRaftOpenSSL
 import RaftSockets
 
 /// Decides whose certificate a peer has, and whether the own one is fit for use.

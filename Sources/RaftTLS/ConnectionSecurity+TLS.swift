@@ -16,8 +16,8 @@ extension ConnectionSecurity {
   /// tokens are used; one with the URI `raft://orders` accepts the members of that cluster under
   /// any address, and one without it the host that its address names.
   ///
-  /// An application's `HTTPServer` admits clients without a certificate, unless its configuration
-  /// has `clientCertificate = .required`.
+  /// An application's `HTTPServer` admits only clients with a certificate, unless its configuration
+  /// has `clientCertificate = .optional`.
   ///
   /// A raft port looks for replaced files every second, other users at their next connection. The
   /// earlier files stay in use if the new certificate is missing, not valid now, from an authority

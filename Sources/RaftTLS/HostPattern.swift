@@ -1,5 +1,5 @@
 #if TLS
-import COpenSSL
+import CRaftOpenSSL
 import RaftSockets
 
 /// A host, or with `*.` in front each host directly in a domain.

@@ -1,5 +1,5 @@
 #if TLS
-import COpenSSL
+import CRaftOpenSSL
 import RaftSockets
 
 /// The TLS of one connection; confined to the thread of the connection.

@@ -1,5 +1,5 @@
 #if TLS
-import COpenSSL
+import CRaftOpenSSL
 import RaftPlatform
 
 /// Certificates that fit together, as OpenSSL keeps them.

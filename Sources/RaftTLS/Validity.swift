@@ -1,5 +1,5 @@
 #if TLS
-import COpenSSL
+import CRaftOpenSSL
 import RaftPlatform
 
 /// The period in which all certificates of a chain are valid, in seconds since 1970.

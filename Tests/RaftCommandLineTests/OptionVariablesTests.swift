@@ -68,7 +68,7 @@ struct OptionVariablesTests {
     for quote in ["\"", "'"] {
       let value: String = "\(quote)/data\(quote)"
       let problem: String =
-        "WALL_PAINT_SHED must be a path without quotes around it, not '\(value)'"
+        "WALL_PAINT_SHED must be a path without quotes around it or a comment behind it, not '\(value)'"
       #expect(throws: UsageError(problem)) { try Self.variables("SHED=\(value)").value(of: shed) }
       #expect(try Self.options("COATS=\(value)") == "coats=\(value)")
       #expect(

@@ -65,7 +65,8 @@ struct BrowserGuardTests {
     "Foreign pages are rejected with the cause, but only with a guard", arguments: [true, false])
   func requests(isGuarded: Bool) async throws {
     var configuration = HTTPServer.Configuration()
-    if isGuarded { configuration.browserGuard = HTTPServer.BrowserGuard(names: ["Own.example"]) }
+    #expect(configuration.browserGuard != nil)
+    configuration.browserGuard = isGuarded ? HTTPServer.BrowserGuard(names: ["Own.example"]) : nil
     let server = try await LoopPerTest.loop.serve(configuration) { _ in .text("served") }
     let kinds = [
       (Self.crossSite, 403, "cross-site request"), (Self.rebound, 421, "DNS rebinding"),

@@ -21,7 +21,7 @@ struct ArchiveTests {
   private static func schedule(_ variables: [String: String]) throws -> BackupSchedule? {
     let environment: [[UInt8]] = variables.map { Array("RAFT_KV_BACKUP_\($0)=\($1)".utf8) }
     let invocation: Invocation = try Invocation(
-      Program.serve(1), OptionVariables(of: "raft-kv", in: environment))
+      Program.serve(1, "--data", "d"), OptionVariables(of: "raft-kv", in: environment))
     guard case .serve(let options) = invocation else { return nil }
     return options.autopilot.backups
   }

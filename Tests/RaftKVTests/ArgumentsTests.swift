@@ -10,7 +10,8 @@ import Testing
 @Suite("The command line")
 struct ArgumentsTests {
   private func options(_ line: String) throws -> ServeOptions? {
-    guard case .serve(let options) = try Invocation(line.words) else { return nil }
+    let store: [String] = line.contains("--data") ? [] : ["--store", "memory"]
+    guard case .serve(let options) = try Invocation(line.words + store) else { return nil }
     return options
   }
 
@@ -189,6 +190,14 @@ struct ArgumentsTests {
       ("load p --concurrency 0", "--concurrency must be a number from 1 to 1024, not '0'"),
       ("demo --keep=yes", "--keep takes no value"),
       ("serve", "--id is missing"),
+      (
+        "serve --id 1 --api-addr a:1 --raft-addr a:2",
+        "--data is missing: give a directory, or --store memory to lose all data at each stop"
+      ),
+      (
+        "serve --id 1 --api-addr a:1 --raft-addr a:2 --data d --access rights",
+        "--access needs certificates, since the raft port admits everybody without them: --tls DIR"
+      ),
       (
         "serve --id -1 --api-addr a:1 --raft-addr a:2",
         "--id must be a number from 0 to 18446744073709551615, not '-1'"

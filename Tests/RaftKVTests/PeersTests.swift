@@ -17,7 +17,7 @@ struct PeersTests {
   @Test("The node ID is the position among the peers, unless it is given")
   func ids() throws {
     func id(_ words: String...) throws -> NodeID? {
-      let common = ["serve", "--api-addr", "b:1", "--peers", "a:2,B:2,c:2"]
+      let common = ["serve", "--api-addr", "b:1", "--peers", "a:2,B:2,c:2", "--store", "memory"]
       guard case .serve(let options) = try Invocation(common + words) else { return nil }
       return options.id
     }
@@ -31,7 +31,9 @@ struct PeersTests {
   @Test("Scheduled backups are off unless a directory is given")
   func schedule() throws {
     func schedule(_ words: String...) throws -> BackupSchedule? {
-      let common = ["serve", "--api-addr", "b:1", "--raft-addr", "b:2", "--id", "1"]
+      let common = [
+        "serve", "--api-addr", "b:1", "--raft-addr", "b:2", "--id", "1", "--store", "memory",
+      ]
       guard case .serve(let options) = try Invocation(common + words) else { return nil }
       return options.autopilot.backups
     }
@@ -194,12 +196,17 @@ struct PeersTests {
     }
   }
 
+  #if TLS
   @Test("Probes need no credentials, and a backup does")
   func credentials() async throws {
     try await Trio.with { trio in
       let (server, file) = (trio.servers[0], "\(trio.directory)/access")
       #expect(Output.write("operate token rule\n", toFile: file))
-      try await server.start(with: ["--access", file])
+      let certificates = IssuedCertificates(in: "\(trio.directory)/tls", cluster: "test")
+      try certificates.issue(member: 1)
+      try await server.start(with: [
+        "--access", file, "--tls", certificates.directory(ofMember: 1), "--tls-mode", "allow",
+      ])
       #expect(await trio.ask(server, "/metrics").hasPrefix("say who you are"))
       #expect(await trio.ask(server, "/backup", "").hasPrefix("say who you are"))
       #expect(await trio.ask(server, "/livez") == "ok\n")
@@ -207,4 +214,5 @@ struct PeersTests {
         try await Program.await { await trio.ask(server, "/readyz").contains("waiting for peers") })
     }
   }
+  #endif
 }

@@ -49,11 +49,30 @@ struct ProcessTests {
     }
   }
 
+  @Test(
+    "Neither port has plain text beyond loopback unless that is chosen", arguments: ["api", "raft"])
+  func plainText(port: String) async throws {
+    let other: String = port == "api" ? "raft" : "api"
+    let words: [String] = [
+      "serve", "--id", "1", "--store", "memory", "--\(port)-addr", "0.0.0.0:0",
+      "--advertise-\(port)-addr", "127.0.0.1:0", "--\(other)-addr", "127.0.0.1:0",
+    ]
+    let outcome: Program.Outcome = try await Program.run(words)
+    #expect(outcome.ending == .exited(ExitCode.unusable.rawValue))
+    #expect(outcome.errors.contains("--tls") && outcome.errors.contains("--allow-plain-text"))
+    try await Program.withDirectory { directory in
+      let child = try await Program.start(words + ["--allow-plain-text"], in: directory)
+      defer { child.signal(SIGKILL) }
+      #expect(await child.line(within: .generous)?.contains("ready") == true)
+    }
+  }
+
   @Test("With --log-format json, the reason for a failed start is JSON too")
   func jsonLog() async throws {
     try await Program.withDirectory { directory in
       let words = Program.serve(
-        3, "--access", "\(directory)/none", "--log-format", "json", "--log-level", "error")
+        3, "--store", "memory", "--tls", "\(directory)/none", "--log-format", "json", "--log-level",
+        "error")
       let outcome = try await Program.run(words)
       #expect(outcome.ending == .exited(ExitCode.unusable.rawValue))
       let record = try JSONDocument(outcome.errors).root
@@ -64,7 +83,7 @@ struct ProcessTests {
 
   @Test("A server that is started to outlive its terminal does")
   func hangup() async throws {
-    let line = Program.serve(3).joined(separator: " ")
+    let line = Program.serve(3, "--store", "memory").joined(separator: " ")
     let child = try await ChildProcess.start(
       "/bin/sh", ["-c", "trap '' HUP; exec \"$0\" \(line)", Program.path],
       standardError: "/dev/null")
@@ -100,14 +119,14 @@ struct ProcessTests {
   @Test("A port that is in use is reported in one line, with status 2")
   func portInUse() async throws {
     try await Program.withDirectory { directory in
-      let first = try await Program.start(Program.serve(1), in: directory)
+      let first = try await Program.start(Program.serve(1, "--store", "memory"), in: directory)
       defer { first.signal(SIGKILL) }
       let line = try #require(await first.line(within: .generous))
       let api = try JSONDocument(line).root["ready"]["api_addr"].string()
       for option in ["--api-addr", "--raft-addr"] {
         let other = option == "--api-addr" ? "--raft-addr" : "--api-addr"
         let outcome = try await Program.run(
-          ["serve", "--id", "2", option, api, other, "127.0.0.1:0"])
+          ["serve", "--id", "2", "--store", "memory", option, api, other, "127.0.0.1:0"])
         #expect(outcome.ending == .exited(2))
         #expect(
           outcome.errors.drop { $0 != " " }
@@ -156,7 +175,7 @@ struct ProcessTests {
   @Test("Clients without a server say so with status 1, and an unreadable path with 2")
   func clients() async throws {
     try await Program.withDirectory { directory in
-      let server = try await Program.start(Program.serve(1), in: directory)
+      let server = try await Program.start(Program.serve(1, "--store", "memory"), in: directory)
       let line = try #require(await server.line(within: .generous))
       let api = try JSONDocument(line).root["ready"]["api_addr"].string()
       func expect(_ text: String, from address: String) async throws {
@@ -183,7 +202,7 @@ struct ProcessTests {
 
   @Test("A server that was started for a process does not run for another one")
   func wrongParent() async throws {
-    let outcome = try await Program.run(Program.serve(1, "--parent", "1"))
+    let outcome = try await Program.run(Program.serve(1, "--store", "memory", "--parent", "1"))
     #expect(outcome.ending == .exited(1))
     #expect(
       outcome.errors == "raft-kv: process 1, which --parent names, did not start this one\n")

@@ -14,6 +14,7 @@ import RaftHTTPTransport
 
 @Suite("Servers that protect themselves", .realTime, .timeLimit(.minutes(5)))
 struct SecurityTests {
+  #if TLS
   @Test("Tokens have the rights that the list gives them, and servers use one for each other")
   func tokens() async throws {
     try await Program.withDirectory { directory in
@@ -23,7 +24,13 @@ struct SecurityTests {
       for word in ["look", "change", "rule"] {
         #expect(Output.write("\(word)\n", toFile: "\(directory)/\(word)"))
       }
-      try await Program.withServers([1, 2], in: directory, ["--access", access]) { servers in
+      let certificates = IssuedCertificates(in: "\(directory)/tls", cluster: "test")
+      try certificates.issue(member: 1)
+      // In this mode the servers' connections are plain, so they need a token.
+      let options: [String] = [
+        "--access", access, "--tls", certificates.directory(ofMember: 1), "--tls-mode", "allow",
+      ]
+      try await Program.withServers([1, 2], in: directory, options) { servers in
         func run(_ words: String..., as who: String?) async throws -> Program.Outcome {
           try await Program.run(
             words + ["--cluster", "\(servers.all[0].api)"]
@@ -42,7 +49,32 @@ struct SecurityTests {
     }
   }
 
-  #if TLS
+  @Test("Without a list, a client's certificate may read and write, and only admin may operate")
+  func defaultRights() async throws {
+    try await Program.withDirectory { directory in
+      let certificates = IssuedCertificates(in: "\(directory)/tls", cluster: "test")
+      try certificates.issue(member: 1)
+      var configuration = HTTPClient.Configuration()
+      configuration.security = try certificates.issue(client: "admin")
+      _ = try certificates.issue(client: "billing")
+      let options: [String] = ["--tls", certificates.directory(ofMember: 1)]
+      try await Program.withServers([1], in: directory, options) { servers in
+        let api: SocketAddress = servers.all[0].api
+        func run(_ words: String..., as name: String) async throws -> Program.Outcome {
+          try await Program.run(
+            words + ["--cluster", "\(api)", "--tls", certificates.directory(ofClient: name)])
+        }
+        try await HTTPClient.with(configuration) {
+          try await KVClient([api], http: $0, timeout: .ample).found(at: api)
+        }
+        let backup: String = "\(directory)/backup"
+        #expect(try await run("put", "k", "v", as: "billing").ending == .exited(0))
+        #expect(try await run("backup", backup, as: "billing").errors.contains("needs 'operate'"))
+        #expect(try await run("backup", backup, as: "admin").ending == .exited(0))
+      }
+    }
+  }
+
   @Test("A join that fails names the certificate's fault")
   func join() async throws {
     try await Program.withDirectory { directory in

@@ -6,7 +6,9 @@ import Testing
 
 @Suite("The configuration on the command line")
 struct SettingTests {
-  private static let line = ["serve", "--id", "1", "--api-addr", "a:1", "--raft-addr", "a:2"]
+  private static let line = [
+    "serve", "--id", "1", "--api-addr", "a:1", "--raft-addr", "a:2", "--store", "memory",
+  ]
 
   private func configuration(_ rest: [String] = []) throws -> Configuration {
     guard case .serve(let options) = try Invocation(Self.line + rest) else {

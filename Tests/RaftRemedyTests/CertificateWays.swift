@@ -1,5 +1,5 @@
 #if TLS
-import COpenSSL
+import CRaftOpenSSL
 import RaftService
 import RaftSockets
 import RaftTCPTransport

@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 import RaftCommandLine
 import RaftFiles
 @testable import RaftSQLite

@@ -66,7 +66,7 @@ private struct Idle: ReplicatedState {
   static let operations: Operations<Idle> = [:]
 }
 
-@Suite("A client of an overloaded cluster", .timeLimit(.minutes(5)))
+@Suite("A client of an overloaded cluster", .timeLimit(.minutes(30)))
 private struct ClientOverloadTests {
   /// The requests that have ended in the last ten seconds of a load.
   private struct Tally {

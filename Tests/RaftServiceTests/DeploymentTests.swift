@@ -135,6 +135,7 @@ struct ServerEnvironmentTests {
       ("RAFT_TLS", "", "RAFT_TLS is empty"), ("RAFT_TLS", "/nowhere", "RAFT_TLS "),
       ("RAFT_TLS_MEMBERS", "a", "RAFT_TLS is not set"), ("RAFT_TLS_MODE", "on", "allow or prefer"),
       ("RAFT_DIRECTORY", "\"/data\"", "RAFT_DIRECTORY must be a path without quotes"),
+      ("RAFT_DIRECTORY", "/data  # on the volume", "RAFT_DIRECTORY must be a path without"),
       ("RAFT_BACKUP_DIRECTORY", "'/b'", "RAFT_BACKUP_DIRECTORY must be a path without quotes"),
       ("RAFT_PEERS", "\"a:1,b:1\"", "RAFT_PEERS must be"),
       ("RAFT_PEERS", "a:1,b", "RAFT_PEERS must be"),

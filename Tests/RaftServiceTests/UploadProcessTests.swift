@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftConcurrency
+import RaftFiles
 import RaftPlatform
 import TestPace
 import Testing
@@ -12,11 +13,28 @@ struct UploadProcessTests {
   private static func failure(of command: [String], path: String = "/a") async throws -> String? {
     let upload: BackupUpload = try BackupUpload(command: command)
     do {
-      try await upload.perform(BackupUpload.File(name: "c/1.log", path: path, byteCount: 0))
+      try await upload.perform([BackupUpload.File(name: "c/1.log", path: path, byteCount: 0)])
       return nil
     } catch {
       return "\(error)"
     }
+  }
+
+  @Test("A command with %d gets the names of a hundred files in each run")
+  func list() async throws {
+    let site = try ArchiveSite()
+    let (names, output): ([String], String) = ((0..<250).map { "\($0).backup" }, site.newPath())
+    for name in names { try site.files.open("\(site.root)/\(name)", .createNew).close() }
+    let script: String = #"cd "$1" && ls $(cat) | wc -l >> "$2""#
+    let uploader = try BackupUploader(
+      BackupUpload(command: ["sh", "-c", script, "sh", "%d", output]), from: site.root,
+      on: BackupVolume(directory: site.root))
+    let done = Guarded<[Int]>([])
+    try await uploader.upload(names) { position in done.withLock { $0.append(position) } }
+    let lines = String(decoding: try site.files.readFile(at: output), as: UTF8.self)
+    #expect(lines.split(whereSeparator: \.isWhitespace).sorted() == ["100", "100", "50"])
+    #expect(done.withLock { $0.sorted() } == Array(names.indices))
+    #expect(throws: ClusterError.self) { try BackupUpload(command: ["put", "%d", "%f"]) }
   }
 
   /// Runs a script, whose `$1` is the path.
@@ -197,7 +215,7 @@ struct UploadProcessTests {
     var results: Set<String> = []
     for _ in 0..<100 {
       do {
-        try await upload.perform(BackupUpload.File(name: "a", path: "/a", byteCount: 0))
+        try await upload.perform([BackupUpload.File(name: "a", path: "/a", byteCount: 0)])
         results.insert("success")
       } catch {
         results.insert("\(error)")

@@ -1,6 +1,5 @@
 #if TLS
 import RaftCommandLine
-import RaftConcurrency
 import RaftFiles
 import RaftHTTP
 import RaftHTTPTransport
@@ -10,10 +9,10 @@ import Testing
 
 @Suite("An application's port admits configured clients", .realTime, .timeLimit(.minutes(5)))
 struct ClientCertificateTests {
-  /// Calls the body with the responses to several clients, and the server's warnings.
+  /// Calls the body with the responses to several clients.
   private func serve(
     _ configuration: HTTPServer.Configuration, _ mode: ConnectionSecurity.Mode = .require,
-    _ body: (_ responses: [String: String], _ warnings: [String]) -> Void
+    _ body: (_ responses: [String: String]) -> Void
   ) async throws {
     try await withServer { directory, certificates, loop, _ in
       let files = SystemFileSystem()
@@ -26,11 +25,9 @@ struct ClientCertificateTests {
         "bare": try .tls(certificates: "\(directory.path)/bare"),
         "allowing": try .tls(certificates: certificates.issue(.client("late")), mode: .allow),
       ]
-      let warnings = Guarded<[String]>([])
       var configuration = configuration
       configuration.security = try certificates.member(1)
       configuration.security?.mode = mode
-      configuration.warn = { text in warnings.withLock { $0.append(text) } }
       let server = try await HTTPServer.bind(to: .loopback(port: 0), on: loop, configuration) {
         .text($0.identity?.isAuthenticated == true ? "known" : "anonymous")
       }
@@ -38,21 +35,22 @@ struct ClientCertificateTests {
       for (name, security) in clients {
         responses[name] = await HTTPClient(on: loop, security).outcome(at: server.address)
       }
-      body(responses, warnings.withLock { $0 })
+      body(responses)
     }
   }
 
-  @Test("Where a certificate is required, no mode admits a client without one")
-  func required() async throws {
+  @Test(
+    "By default, no mode admits a client without a certificate",
+    arguments: [nil, .required] as [HTTPServer.ClientCertificate?])
+  func required(choice: HTTPServer.ClientCertificate?) async throws {
     for mode in ConnectionSecurity.Mode.allCases {
       var configuration = HTTPServer.Configuration()
-      configuration.clientCertificate = .required
-      try await self.serve(configuration, mode) { responses, warnings in
+      configuration.clientCertificate = choice
+      try await self.serve(configuration, mode) { responses in
         let admitted = responses.filter { ["known", "anonymous"].contains($0.value) }
         let late = mode == .require ? [:] : ["allowing": "known"]
         #expect(admitted == late.merging(["named": "known"]) { first, _ in first })
         #expect(responses["bare"] == "this port needs a client certificate\n")
-        #expect(warnings.isEmpty)
       }
     }
   }
@@ -62,27 +60,25 @@ struct ClientCertificateTests {
     var configuration = HTTPServer.Configuration()
     configuration.clientCertificate = .required
     configuration.screen = { .reject(.text("not \($0.identity?.name ?? "you")", .forbidden)) }
-    try await self.serve(configuration) { responses, _ in
+    try await self.serve(configuration) { responses in
       #expect(responses["named"] == "not billing")
       #expect(responses["bare"] == "this port needs a client certificate\n")
     }
   }
 
-  @Test("Without a choice all are admitted, with a warning", arguments: [false, true])
-  func optional(isChosen: Bool) async throws {
+  @Test("A port can choose to admit all")
+  func optional() async throws {
     var configuration = HTTPServer.Configuration()
-    if isChosen { configuration.clientCertificate = .optional }
-    try await self.serve(configuration) { responses, warnings in
+    configuration.clientCertificate = .optional
+    try await self.serve(configuration) { responses in
       #expect(responses["named"] == "known" && responses["bare"] == "anonymous")
-      #expect(warnings.map { $0.contains("clientCertificate") } == (isChosen ? [] : [true]))
     }
   }
 
-  @Test("A raft port checks its peers itself, and gets no warning")
+  @Test("A raft port checks its peers itself")
   func raftPort() async throws {
-    try await self.serve(.raftPort()) { responses, warnings in
+    try await self.serve(.raftPort()) { responses in
       #expect(responses["bare"] == "this port needs the certificate of a member\n")
-      #expect(warnings.isEmpty)
     }
   }
 }

@@ -25,7 +25,8 @@ package struct AutopilotOptions: Equatable, Sendable {
     .init(
       "backup-command", "COMMAND",
       "Upload each finished file with this command, such as 'rclone copyto %p backups:%f'. %p is "
-        + "the file's path, and %f its name below DIR. No shell runs it."),
+        + "the file's path, and %f its name below DIR. Or %d is DIR, and the command reads many "
+        + "names from its input. No shell runs it."),
     .init(
       "backup-log-interval", "TIME",
       "Also archive the log this often, such as 10s, to restore any point in time. It needs "
@@ -34,7 +35,7 @@ package struct AutopilotOptions: Equatable, Sendable {
       "backup-log-retention", "TIME",
       "How long DIR keeps the log, such as 7d. Default: as long as the backups of --backups-kept."),
     .init(
-      "backup-daily-retention", "TIME", "How long DIR keeps each day's first backup, such as 30d."),
+      "backup-daily-retention", "TIME", "How long DIR keeps each day's first backup. Default: 7d."),
   ]
 
   private var zone: String?
@@ -85,8 +86,10 @@ package struct AutopilotOptions: Equatable, Sendable {
       "backup-log-interval", from: .milliseconds(100), "of at least 100ms, such as 10s")
     schedule.logRetention = try arguments.time(
       "backup-log-retention", from: .seconds(1), "of at least 1s, such as 7d")
-    schedule.dailyRetention = try arguments.time(
-      "backup-daily-retention", from: .seconds(1), "of at least 1s, such as 30d")
+    schedule.dailyRetention =
+      try arguments.time(
+        "backup-daily-retention", from: .seconds(1), "of at least 1s, such as 30d")
+      ?? schedule.dailyRetention
     if let logInterval: Duration = schedule.logInterval, logInterval > schedule.interval {
       throw arguments.error("--backup-log-interval must not be longer than --backup-interval")
     }

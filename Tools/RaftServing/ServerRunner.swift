@@ -73,6 +73,7 @@ package struct ServerRunner: Sendable {
     self.settings.configuration = options.configuration
     self.settings.transport.usesFrames = options.transport == .tcp
     self.settings.transport.security = self.security.connections
+    self.settings.allowsPlainText = options.security.allowsPlainText
     self.settings.logger = logger
     self.settings.shutdownDelay = options.shutdownDelay
     guard let file = data.map(RelocationFile.init) else { return }
@@ -120,6 +121,13 @@ package struct ServerRunner: Sendable {
     } catch {
       await server.shutdown()
       throw Failure(.unusable, "--api-addr: \(error)")
+    }
+    if self.security.connections == nil, !self.settings.allowsPlainText,
+      let objection = port.address.objectionToPlainText
+    {
+      await port.shutdown(within: .zero)
+      await server.shutdown()
+      throw Failure(.unusable, "--api-addr: \(objection)")
     }
     let ready = self.announcement(of: server, port)
     server.describe(ready.member.metadata)
@@ -218,7 +226,7 @@ package struct ServerRunner: Sendable {
       names: addresses.compactMap { $0?.host } + self.options.security.browserNames)
     api.security = self.security.connections
     // The screen checks certificates and tokens, and probes have neither.
-    api.clientCertificate = api.screen == nil ? nil : .optional
+    if api.screen != nil { api.clientCertificate = .optional }
     if self.loop == nil { api.handlerExecutor = loop }
     if let screen = api.screen {
       api.screen = { Self.isProbe($0) ? .limit(bodyBytes: 0) : screen($0) }

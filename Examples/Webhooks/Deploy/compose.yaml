@@ -16,7 +16,7 @@ x-options: &options
   RAFT_BACKUP_LOG_RETENTION: 7d
   RAFT_BACKUP_DAILY_RETENTION: 30d
   RAFT_BACKUP_COMMAND: >-
-    nice rclone copyto %p backups:%f
+    nice rclone copy %d backups: --files-from-raw -
     --no-check-dest --s3-no-head-object
     --retries 1 --low-level-retries 2 --contimeout 5s --timeout 30s
 

@@ -99,7 +99,7 @@ spec:
             - { name: RAFT_BACKUP_DAILY_RETENTION, value: 30d }
             - name: RAFT_BACKUP_COMMAND
               value: >-
-                nice rclone copyto %p backups:%f
+                nice rclone copy %d backups: --files-from-raw -
                 --no-check-dest --s3-no-head-object
                 --retries 1 --low-level-retries 2 --contimeout 5s --timeout 30s
             - { name: RAFT_SHUTDOWN_DELAY, value: 5s }

@@ -173,7 +173,9 @@ struct Workshop {
   /// Reduces the package to these modules and the runner; mutants may cause warnings.
   private static let manifestEnd = """
     (package.products, package.dependencies) = ([], [])
-    package.targets.removeAll { !\(Self.modules).contains($0.name) }
+    package.targets.removeAll {
+      !\(Self.modules).contains(String($0.path?.split(separator: "/").last ?? $0.name[...]))
+    }
     package.targets.append(program("mutant-runner", on: ["RaftSimulator", "RaftFileStore", "RaftFaultRun"], in: "Sources"))
     for target in package.targets where target.swiftSettings != nil {
       target.dependencies.removeAll { if case .productItem = $0 { true } else { false } }

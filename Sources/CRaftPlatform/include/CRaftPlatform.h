@@ -245,11 +245,11 @@ int raft_open_pipe(int *ends);
 /// Starts the program `words[0]`, which is searched in PATH; returns an error number, or 0.
 ///
 /// Its standard output is `output`, or /dev/null for -1. Unless `errors` is -1, that is its standard
-/// error, and it has an empty standard input, no other descriptors, default signals and its own
-/// process group. musl and glibc before 2.34: it does inherit a descriptor that another thread opens
+/// error, and it has `input` or /dev/null as its standard input, no other descriptors, default signals
+/// and its own process group. musl and glibc before 2.34: it does inherit a descriptor that another thread opens
 /// meanwhile without O_CLOEXEC.
 int raft_spawn(
-    pid_t *process, char *const *words, char *const *environment, int output, int errors);
+    pid_t *process, char *const *words, char *const *environment, int input, int output, int errors);
 
 /// Returns 1 if a child has ended, and otherwise waits for that or returns 0.
 ///

@@ -12,6 +12,8 @@ package final class HostedNode: Sendable {
     var endpoint: NodeEndpoint?
     var isLeader = false
     var isAwake = false
+    /// When the node last became quiescent.
+    var quiescentSince = Instant(nanoseconds: 0)
     var isOutsider = true
     var isAtRest = false
     var endOfRest: Promise<Void>?
@@ -49,6 +51,12 @@ package final class HostedNode: Sendable {
   package var isLeader: Bool { self.state.withLock { $0.isLeader } }
 
   package var isQuiescent: Bool { self.state.withLock { !$0.isAwake } }
+
+  /// For how long the node has been quiescent; zero if it is not.
+  package var quiescentTime: Duration {
+    let now: Instant = self.host.clock.now()
+    return self.state.withLock { $0.isAwake ? .zero : now - $0.quiescentSince }
+  }
 
   /// Kept when the node is no longer quiescent with a quorum present and its log applied; `nil` if
   /// it is not so now.
@@ -189,6 +197,7 @@ package final class HostedNode: Sendable {
     }
     if isAwake != state.isAwake {
       self.host.awake.wrappingAdd(isAwake ? 1 : -1, ordering: .relaxed)
+      if !isAwake { state.quiescentSince = self.host.clock.now() }
     }
     self.host.memory.add(held - state.held)
     (state.isLeader, state.isAwake, state.held) = (isLeader, isAwake, held)

@@ -137,6 +137,8 @@ package struct ChangeStatus: Sendable {
   package var isUnused = true
   /// How often an import or a snapshot has replaced the state.
   package var replacementCount = 0
+  /// Whether deleted data is overwritten in the state, and so must leave the Raft log too.
+  package var erasesDeletedData: Bool = false
 
   package init() {}
 }

@@ -27,6 +27,8 @@ struct DiscoveryMessage: Hashable, Sendable, Codable {
   var candidate: NodeID?
   /// The checksum of the backup that it would restore.
   var backup: UInt64?
+  /// The directory in which it has found backups of its cluster, although it started empty.
+  var formerBackups: String?
   /// The leader, if the server has contact with it.
   var leader: Member?
   /// The voters that lost their data, if the rest is no majority.

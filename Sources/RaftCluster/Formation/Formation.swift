@@ -26,6 +26,8 @@ package final class Formation<Machine: StateMachine>: Sendable {
     /// replaced.
     var isSuperseded = false
     var backup: UInt64?
+    /// See ``DiscoveryMessage/formerBackups``.
+    var formerBackups: String?
     /// The newest version of the state machine that this server and its peers supported, when
     /// those were last asked.
     var commonVersion = 1
@@ -108,13 +110,17 @@ package final class Formation<Machine: StateMachine>: Sendable {
     return .copy(doubt)
   }
 
-  /// Adds to the server's description; call it before ``run(seed:)``.
+  /// Adds to the server's description; call it before ``run(seed:formerBackups:)``.
   package func describe(_ metadata: [String: String]) {
     self.state.withLock { $0.member.metadata.merge(metadata) { $1 } }
   }
 
   /// Keeps the server in its cluster until the node stops or the task is cancelled.
-  package func run(seed: ClusterSeed? = nil) async {
+  ///
+  /// - Parameters:
+  ///   - seed: The state of a cluster that this server bootstraps.
+  ///   - formerBackups: A directory with backups that keep all peers from bootstrapping an empty cluster.
+  package func run(seed: ClusterSeed? = nil, formerBackups: String? = nil) async {
     defer { self.started.fulfill(()) }
     guard (try? await self.node.isInitialized) != nil, let identity = self.node.identity else {
       return
@@ -123,6 +129,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
       state.member.incarnation = identity.incarnation
       state.wasMember = identity.wasMember
       (state.isRunning, state.backup) = (true, seed?.checksum)
+      state.formerBackups = formerBackups
     }
     self.started.fulfill(())
     await withDiscardingTaskGroup { group in
@@ -299,6 +306,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     discoveryMessage.name = self.identity.name ?? membership?.name
     discoveryMessage.addresses = membership?.members.map(\.address)
     discoveryMessage.membership = metrics.committedMembership.logID
+    discoveryMessage.formerBackups = state.formerBackups
     discoveryMessage.hasSeenWork = state.hasSeenWork
     discoveryMessage.machineVersion = self.node.machineVersionMax
     (discoveryMessage.hadData, discoveryMessage.isHeld) = (self.hadData, metrics.isHeld)

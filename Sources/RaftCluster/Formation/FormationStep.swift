@@ -135,6 +135,14 @@ enum FormationStep: Hashable, Sendable {
       servers.append(message)
     }
     let restoring = servers.filter { $0.backup != nil }
+    if restoring.isEmpty, let finder = servers.first(where: { $0.formerBackups != nil }) {
+      let reason: String = """
+        all peers are empty, but \(finder.member) has backups of their cluster in \
+        \(finder.formerBackups ?? ""): bring the data directories back, or restore a backup; \
+        to begin anew, move those backups aside and restart
+        """
+      return .wait(.init(.error, "no empty cluster is formed", reason))
+    }
     if let other = restoring.first(where: { $0.backup != restoring[0].backup }) {
       return .conflict("\(restoring[0].member) and \(other.member) have different backups")
     }

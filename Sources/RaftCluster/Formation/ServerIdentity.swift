@@ -51,7 +51,9 @@ package struct ServerIdentity: Sendable {
 
 extension Membership {
   /// The name of the cluster.
-  var name: String? { self.members.lazy.compactMap { $0.metadata[Member.clusterNameKey] }.first }
+  package var name: String? {
+    self.members.lazy.compactMap { $0.metadata[Member.clusterNameKey] }.first
+  }
 }
 
 extension DiscoveryMessage {

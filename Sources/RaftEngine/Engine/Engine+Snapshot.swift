@@ -323,6 +323,11 @@ extension Engine {
     }.min()
   }
 
+  /// The first entry in a leader's log that some peer lacks, even one that does not respond.
+  package var firstUnreplicated: LogIndex? {
+    self.lead?.progress.compactMap { $0.matched?.next }.filter { $0 >= self.log.first }.min()
+  }
+
   private func isResponsive(_ progress: Progress) -> Bool {
     progress.acknowledgedAt.map {
       self.now < $0.advanced(byNanoseconds: self.configuration.electionTimeoutMax)

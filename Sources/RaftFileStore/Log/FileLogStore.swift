@@ -51,7 +51,7 @@ public final class FileLogStore: LogStore {
   let scrubber: Scrubber?
   private let isMeasuring = Guarded(false)
   let configuration: FileStoreConfiguration
-  private let catalog: Monitor<SnapshotCatalog>
+  let catalog: Monitor<SnapshotCatalog>
 
   /// Starts the threads of the log in an open directory; `catalog` holds the snapshots to be
   /// scrubbed.

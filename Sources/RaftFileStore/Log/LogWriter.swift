@@ -173,6 +173,18 @@ struct LogWriter: Sendable {
     return (self.current, ranges)
   }
 
+  /// Begins a new segment if the current one has entries, and the disk has room for that.
+  mutating func endSegmentForErasure() throws(StorageError) -> CommitResult? {
+    guard self.segments.last?.highest != nil, !self.isIndexPartial, !self.reserve.ledger.isLow
+    else {
+      return nil
+    }
+    let seal: CommitResult.Seal = try self.beginSegment()
+    try self.prepare(for: 0)
+    try self.recordEnd()
+    return CommitResult(segment: self.current, seals: [seal])
+  }
+
   /// Removes surplus files while the log is idle.
   mutating func removeSurplus(while isIdle: () -> Bool) throws(StorageError) {
     while !self.directory.surplus.isEmpty, isIdle() {

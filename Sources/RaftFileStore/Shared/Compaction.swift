@@ -97,8 +97,8 @@ struct Compaction: Sendable {
     }
   }
 
-  /// Notes that the last batch has removed a replica; call it before the next one.
-  mutating func noteRemoval(_ writer: inout LogWriter) throws(StorageError) {
+  /// Has all that the log no longer needs after the last batch erased; call it before the next one.
+  mutating func requestErasure(_ writer: inout LogWriter) throws(StorageError) {
     self.erasure.newest = writer.currentIndex.segment.header.number
     try writer.removeSpares()
   }

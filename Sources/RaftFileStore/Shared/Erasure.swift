@@ -1,10 +1,12 @@
 internal import Raft
 
-/// Decides when a shared log is rewritten to get rid of the bytes of removed replicas.
+/// Decides when a shared log is rewritten to get rid of the bytes of removed replicas, and of the
+/// purged entries of databases with `secure_delete`.
 ///
 /// No file has such bytes but the segments through the one with the record of the removal: spares
 /// are deleted with that record, and those segments never become spares. So the record is the last
-/// to go, and a start that finds it knows what is left to do.
+/// to go, and a start that finds it knows what is left to do. Purges leave no such record, so a host
+/// asks for their erasure again after each start.
 ///
 /// A *pass* empties these segments, for all removals before it. A pause follows that grows with the
 /// bytes that it copied, which bounds the cost however many replicas are removed.
@@ -14,7 +16,7 @@ struct Erasure: Sendable {
   private static let rate = 256 << 10
   private static let pauseMax = Duration.seconds(300)
 
-  /// The newest segment that may have bytes of a removed replica; 0 for none.
+  /// The newest segment that may have bytes to erase; 0 for none.
   var newest: UInt64
   /// The last segment of the pass that is under way.
   private var passEnd: UInt64?

@@ -219,3 +219,8 @@ extension GroupLog: ReservingStore {
     self.log.directory.reserve.release(pieces: count, keeping: self.disk.reserveOfLog)
   }
 }
+
+extension GroupLog: ErasingStore {
+  /// The host's probes carry it out for all groups together; see `Erasure`.
+  package func erasePurgedEntries() { _ = try? self.log.submit(.erase) }
+}

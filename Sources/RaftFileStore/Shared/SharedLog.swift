@@ -11,6 +11,8 @@ final class SharedLog: Sendable {
     case create(GroupLog, ReplicaState)
     case remove(GroupLog)
     case flush(GroupLog)
+    /// Has the bytes of all entries that are purged by now removed from the files.
+    case erase
     /// Writes the waiting commit marks, or else a file, to show that the disk works.
     case probe
     /// Reads the segment with this number, in which corruption was met.
@@ -48,7 +50,8 @@ final class SharedLog: Sendable {
     var queues: [(log: GroupLog, completion: IOCompletion?)] = []
     var requests: [Waiting] = []
     var isProbe = false
-    var hasRemoval = false
+    /// Whether it removes a replica, or asks for an erasure.
+    var needsErasure = false
 
     mutating func add(_ record: LogRecord, of log: GroupLog?, size: Int = 512) {
       self.records.append((log?.group ?? 0, record))
@@ -164,7 +167,7 @@ final class SharedLog: Sendable {
         self.take(into: &batch)
         try self.commit(batch, with: &log)
         for (_, completion) in exchange(&batch.queues, with: []) { completion?.flushed() }
-        if batch.hasRemoval { try compaction.noteRemoval(&log) }
+        if batch.needsErasure { try compaction.requestErasure(&log) }
         for (request, _) in batch.requests {
           if case .examine(let number) = request, try !self.examine(number, &log) {
             try compaction.noteUnreadable(number, in: self, &log)
@@ -214,8 +217,9 @@ final class SharedLog: Sendable {
       if case .create(let log, let state) = request { batch.add(.replica(state), of: log) }
       if case .remove(let log) = request {
         batch.add(.replica(nil), of: log)
-        batch.hasRemoval = true
+        batch.needsErasure = true
       }
+      if case .erase = request { batch.needsErasure = true }
     }
   }
 

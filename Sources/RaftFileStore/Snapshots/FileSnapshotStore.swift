@@ -126,7 +126,7 @@ public final class FileSnapshotStore: SnapshotStore {
   }
 
   /// Removes superseded files; if that fails, the next opening removes them.
-  private static func remove(_ paths: [String], from directory: LockedDirectory) {
+  static func remove(_ paths: [String], from directory: LockedDirectory) {
     for path in paths {
       try? directory.fileSystem.remove(path)
       try? ParityFile(of: path, directory.fileSystem).remove()

@@ -21,7 +21,6 @@ extension HTTPServer.Configuration {
     var configuration = HTTPServer.Configuration(
       limits: limits, requestTimeout: snapshotTimeout, handlerTimeout: snapshotTimeout)
     configuration.isForPeers = true
-    configuration.browserGuard = HTTPServer.BrowserGuard()
     // Room for the longest message, and for the unfinished one of a former leader.
     let longest = min(max(bodyBytesMax, HTTPLimits.replication.bodyBytes), .max / 4)
     configuration.load.bodyBytes = 2 * longest + (1 << 20)

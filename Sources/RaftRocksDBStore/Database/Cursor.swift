@@ -1,5 +1,5 @@
 #if RocksDB
-internal import CRocksDB
+internal import CRaftRocksDB
 internal import Raft
 
 /// Reads the rows of a table in the order of their keys.

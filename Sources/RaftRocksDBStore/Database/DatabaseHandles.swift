@@ -1,5 +1,5 @@
 #if RocksDB
-internal import CRocksDB
+internal import CRaftRocksDB
 internal import CRocksDBLog
 import RaftPlatform
 internal import Raft

@@ -1,5 +1,5 @@
 #if RocksDB
-internal import CRocksDB
+internal import CRaftRocksDB
 internal import Raft
 
 /// Changes of a database that are written in one step.

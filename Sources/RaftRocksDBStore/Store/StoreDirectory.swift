@@ -1,5 +1,5 @@
 #if RocksDB
-internal import CRocksDB
+internal import CRaftRocksDB
 internal import Raft
 internal import RaftFiles
 

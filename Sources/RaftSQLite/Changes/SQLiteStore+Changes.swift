@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 import Raft
 import RaftConcurrency
 import RaftFiles
@@ -320,6 +320,7 @@ extension SQLiteStore {
     }
     self.updateStatus {
       $0.obstacle = obstacle
+      $0.erasesDeletedData = self.writer?.erasesDeletedRows == true
       $0.isUnused = schema == .unused
       if isReplacement { $0.replacementCount += 1 }
       // A failed migration stays in the status until it is attempted again.

@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 import Raft
 
 /// Replaces the SQL functions whose results depend on the process, also in defaults of columns.

@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 import RaftPlatform
 
 /// Reports SQLite's allocations to the connection whose statement runs on the calling thread.

@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 import Raft
 
 /// The rules of a command, which may change the database.

@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 import Raft
 
 /// Stands in for a function of SQLite whose one call can take hours, which nothing could interrupt.

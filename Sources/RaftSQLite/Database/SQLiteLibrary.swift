@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 import Raft
 
 /// The system's SQLite, whose features depend on its version and on how it was built.

@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 import Raft
 
 /// Keeps the SQL of every connection from the memory, settings and files of the process.

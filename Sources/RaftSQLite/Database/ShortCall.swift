@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 import RaftPlatform
 
 /// Computes the common calls of a ``CostlyFunction`` on short texts and numbers, exactly as SQLite does.

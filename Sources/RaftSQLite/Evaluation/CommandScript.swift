@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 import Raft
 
 /// Follows the statements of one command that act on later ones: transactions, savepoints and settings.

@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 import Raft
 
 /// The *virtual file system* of the connection that runs commands on the leader: it opens no real database.

@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 import Raft
 import RaftFiles
 import RaftPlatform
@@ -193,6 +193,13 @@ final class DatabaseImport: PageSource, @unchecked Sendable {
       if code == SQLITE_AUTH {
         let reason = "the dump has a ROLLBACK, an attached database, or a pragma for the process"
         throw self.error("line \(lines.first): \(reason)")
+      }
+      if code == SQLITE_ERROR, case let reason = String(cString: sqlite3_errmsg(handle)),
+        reason.hasPrefix("no such function")
+      {
+        throw self.error(
+          "line \(lines.first): \(reason); if a newer SQLite has made the dump, import the database file instead"
+        )
       }
       // A dump fills tables of SQLite that only another build, or a table that was dropped, has created.
       let isForAbsentTable =

@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 package import Raft
 import RaftFiles
 

@@ -1,5 +1,5 @@
 #if SQLite
-import CSQLite
+import CRaftSQLite
 public import Raft
 import RaftConcurrency
 import RaftFiles

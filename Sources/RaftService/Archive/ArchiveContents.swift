@@ -15,6 +15,8 @@ struct ArchiveContents: Sendable {
   /// The files with entries, sorted by the times in their names.
   private(set) var logs: [ArchiveName] = []
   private(set) var bases: [ArchiveName] = []
+  /// For each server, the files of ends with the latest time in their names.
+  private(set) var lastEnds: [[ArchiveName]] = []
   /// The scheduled backups, sorted by the times in their names.
   private(set) var backups: [ScheduledBackup] = []
   /// Whether the scheduled backups are directories, as those of hosts are.
@@ -39,6 +41,11 @@ struct ArchiveContents: Sendable {
     }
     self.logs = logs.sorted { ($0.time, $0.number, $0.tag) < ($1.time, $1.number, $1.tag) }
     self.bases = names.filter { $0.kind == .base }
+    self.lastEnds = Dictionary(grouping: names.filter { $0.kind == .end }, by: \.node).values.map {
+      own in
+      let last: Int? = own.map(\.time).max()
+      return own.filter { $0.time == last }
+    }
     let rounds: [ArchiveName] = self.logs + names.filter { $0.kind == .end }
     self.roundTimes = Dictionary(grouping: rounds, by: \.node).mapValues {
       Set($0.map(\.time)).sorted()
@@ -57,6 +64,15 @@ struct ArchiveContents: Sendable {
       Array(self.roundTimes.values.joined()) + self.bases.map(\.time) + self.backups.map(\.time)
     guard let first = all.min(), let last = all.max() else { return nil }
     return first...last
+  }
+
+  /// Estimates the archive's interval in seconds, which no file records, from each server's most recent files.
+  func intervalEstimate(overLast seconds: Int) -> Int {
+    let longestPauses: [Int] = self.roundTimes.values.compactMap { times in
+      let recent: Int = (times.last ?? 0) - seconds
+      return zip(times, times.dropFirst()).filter { $1 > recent }.map { $1 - $0 }.max()
+    }
+    return longestPauses.min() ?? 0
   }
 
   /// Returns the last few names of each server by number, together with the last few by time.

@@ -43,6 +43,8 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
   var eventBytesMax: Int = LogArchive.eventBytesMax
   /// Whether a state may contradict the digests in its log.
   var acceptsDifferences: Bool = false
+  /// The numbers of the logs that go to their own ends instead of to the point; see ``CommonMoment``.
+  var stoppedLogs: Set<UInt64> = []
   /// The maximum number of sections in memory at once, unless a single log has more.
   var sectionsMax = 250_000
   /// The bytes of the archive that have been applied, and the expected total, for progress reports.
@@ -50,6 +52,10 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
 
   /// The time of the restore point, or `nil` if the point is an index or the end.
   private var time: Timestamp? { self.point.time }
+
+  private func point(ofLog number: UInt64) -> RestorePoint {
+    self.stoppedLogs.contains(number) ? .end : self.point
+  }
 
   /// Returns the time through which all plans are complete, or `nil` unless the point is the end.
   private func reach(of plans: [Plan]) -> Timestamp? {
@@ -62,12 +68,6 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
   ///   standalone server.
   func write(_ group: String?, to output: String) async throws -> ReplayedBackup {
     try self.archive.require(group)
-    guard self.point != .end || self.archive.faults.isEmpty else {
-      throw ClusterError(
-        .invalid,
-        "the end is unknown while a file is faulty: move that aside, or name a point; "
-          + self.archive.advice(on: group))
-    }
     var named: [ArchivedHistory] = self.archive.histories.filter { $0.name == group ?? "" }
     // Exclude a staged successor. Its log covers times from when it was filled, which is before it
     // took over the name.
@@ -103,7 +103,7 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     { $1 }
     // The registry's archived log may end before a group was created or replaced, so add the groups
     // that only their own logs show.
-    for history in self.archive.histories where self.point == .end {
+    for history in self.archive.histories where self.point(ofLog: 0) == .end {
       // A successor is archived only after it has taken over the name, so its log proves the swap.
       let isSuccessor: Bool = registry.successor(of: history.name)?.number == history.number
       if isSuccessor || history.number > registry.lastNumber {
@@ -133,8 +133,11 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
     }
     let states = try await self.write(
       plans, failures: failures, to: output, version: registry.machineVersion)
+    let stopped: [String] = plans.map(\.history).filter { self.stoppedLogs.contains($0.number) }
+      .map(\.name)
     return ReplayedBackup(
-      states: states, removedGroups: removed, completeThrough: self.reach(of: plans + [plan]))
+      states: states, removedGroups: removed, stoppedGroups: stopped,
+      completeThrough: self.reach(of: plans + [plan]))
   }
 
   /// Writes the latest state of a host whose archive has no registry, because it archives no log.
@@ -164,16 +167,17 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
   private func plan(for group: String?, among histories: [ArchivedHistory]) throws(ClusterError)
     -> Plan
   {
-    let plans = histories.map { $0.plan(for: self.point) }
+    let point: RestorePoint = histories.last.map { self.point(ofLog: $0.number) } ?? self.point
+    let plans = histories.map { $0.plan(for: point) }
     // Groups that reuse a name have overlapping indexes, so an index means the newest one. A
     // recovered group may overlap its original in time, so a time means the oldest one.
     let found = plans.compactMap(\.self)
     let chosen =
-      self.point == .end ? plans.last ?? nil : self.time == nil ? found.last : found.first
+      point == .end ? plans.last ?? nil : point.time == nil ? found.last : found.first
     if let chosen { return chosen }
     let cause =
-      self.point == .end && !histories.isEmpty
-      ? "the end follows a gap" : "\(self.point) is not in the archive"
+      point == .end && !histories.isEmpty
+      ? "the end follows a gap" : "\(point) is not in the archive"
     throw ClusterError(.notFound, "\(cause); " + self.archive.advice(on: group))
   }
 

@@ -17,8 +17,15 @@ struct ArchiveName: Hashable, Sendable {
   /// In seconds since 1970.
   let time: Int
   let node: NodeID
-  var tag = UInt32.random(in: 0 ... .max)
+  /// A random number, which keeps the names of one second apart; see ``isOfStoppingHost``.
+  var tag = UInt32.random(in: Self.stoppingTags.upperBound ... .max)
   var kind: Kind
+
+  /// The tags of the files of ends that a host writes while it stops in order.
+  static let stoppingTags: Range<UInt32> = 0..<1 << 16
+
+  /// Whether the archive has all that the file's host had applied when it stopped.
+  var isOfStoppingHost: Bool { self.kind == .end && Self.stoppingTags.contains(self.tag) }
 
   private var subdirectory: String { ScheduledBackup.padded(self.number) }
 

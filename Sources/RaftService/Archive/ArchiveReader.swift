@@ -58,6 +58,8 @@ final class ArchiveReader {
   private var bases: [ClusterID: [ArchivedHistory.Base]] = [:]
   /// The backup files that were opened; `nil` for one that cannot be used.
   private var described: [String: ArchivedHistory.Base?] = [:]
+  /// The time in the name of each faulty backup.
+  private var faultyBackupTimes: [Int] = []
   private var logFiles: [LogArchive.LogFile] = []
   private var sectionCount: Int = 0
 
@@ -144,10 +146,12 @@ final class ArchiveReader {
       ($0.name, $0.number, $0.cluster.generation) < ($1.name, $1.number, $1.cluster.generation)
     }
     let newest: HostBackup? = self.hostBackups.last { $0.groupNames != nil }
+    let lastBackupTime: Int = self.described.values.compactMap { $0?.origin.time }.max() ?? .min
     return LogArchive(
       directory: self.directory, faults: self.faults, isOfHost: self.isOfHost, volume: self.volume,
       cluster: self.cluster, machine: self.machine ?? "", logFiles: self.logFiles,
-      histories: histories, newestGroups: newest?.groupNames)
+      histories: histories, newestGroups: newest?.groupNames,
+      supersededFaultCount: self.faultyBackupTimes.count { $0 < lastBackupTime })
   }
 
   /// Reads the manifests, and the descriptions of the backups that are single files.
@@ -175,13 +179,13 @@ final class ArchiveReader {
   /// are usable without it.
   private func readHostBackup(_ name: ScheduledBackup, at path: String) async throws(StorageError) {
     let manifest: String = FilePath.joining(path, HostBackupInfo.fileName)
-    let info: HostBackupInfo? = try await self.noting(faultsOf: manifest) {
+    let info: HostBackupInfo? = try await self.noting(faultsOf: manifest, ofBackupAt: name.time) {
       let info: HostBackupInfo = try await HostBackupInfo.read(path, on: self.volume)
       try Self.require(info.cluster, toBe: self.cluster, in: path)
       return info
     }
     // List the files after reading the manifest, since they are uploaded before it.
-    let names: [String]? = try await self.noting(faultsOf: path) {
+    let names: [String]? = try await self.noting(faultsOf: path, ofBackupAt: name.time) {
       try await self.volume.run { try $0.names(in: path) }
     }
     guard let names else { return }
@@ -209,7 +213,8 @@ final class ArchiveReader {
     _ path: String, from origin: ArchivedHistory.Base.Origin, expecting expected: ClusterID?
   ) async throws(StorageError) -> ArchivedHistory.Base? {
     if let known = self.described[path] { return known }
-    let base: ArchivedHistory.Base? = try await self.noting(faultsOf: path) {
+    let base: ArchivedHistory.Base? = try await self.noting(faultsOf: path, ofBackupAt: origin.time)
+    {
       if self.isChecking { _ = try await BackupFile(verifying: path, on: self.volume) }
       let (meta, header) = try await BackupFile.describe(path, on: self.volume)
       let cluster: ClusterID? = meta.membership.membership?.terms.cluster
@@ -260,13 +265,16 @@ final class ArchiveReader {
   /// Runs `read` and returns its result, or `nil` if it fails.
   ///
   /// The failure counts as a fault only if the file still exists.
-  private func noting<Value>(faultsOf path: String, _ read: () async throws -> Value)
+  private func noting<Value>(
+    faultsOf path: String, ofBackupAt time: Int, _ read: () async throws -> Value
+  )
     async throws(StorageError) -> Value?
   {
     do { return try await read() } catch {
       try Self.checkCancellation()
       if try await self.volume.run({ try $0.status(of: path) }) != nil {
         self.faults.append((error as? StorageError)?.message ?? "\(path): \(error)")
+        self.faultyBackupTimes.append(time)
       }
       return nil
     }

@@ -184,6 +184,14 @@ struct ArchivedHistory: Sendable {
     return times.filter { $0 != .epoch }.max()
   }
 
+  /// The latest time whose state can be restored; `nil` if there is none, as with only backups.
+  var lastRestorableTime: Timestamp? {
+    if let time = self.ranges.compactMap(\.times?.upperBound).last { return time }
+    // A group that was never written has no range of times.
+    guard let time = self.runs.first?.completeThrough, time != .epoch else { return nil }
+    return self.emptyPlan(at: time) == nil ? nil : time
+  }
+
   /// The index of the last archived entry if it cannot be restored, because it follows a gap
   /// without a base.
   var unreachableEnd: LogIndex? {

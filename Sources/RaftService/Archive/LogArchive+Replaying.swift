@@ -25,9 +25,13 @@ public struct ReplayedBackup: Hashable, Sendable, CustomStringConvertible {
   ///
   /// A group that was only replaced from a backup is not among them.
   public let removedGroups: [String]
-  /// The time through which the backup has the writes of every group, or `nil` unless the restore
-  /// point was the end.
-  public let completeThrough: Timestamp?
+  /// The groups whose archived log ends long before that of the others.
+  ///
+  /// Each has its own last state, so work between it and other groups may be half done.
+  public internal(set) var stoppedGroups: [String] = []
+  /// The time through which the backup has the writes of all other groups, or `nil` unless the
+  /// restore point was the end.
+  public internal(set) var completeThrough: Timestamp?
 
   /// A one-line description for people.
   public var description: String {
@@ -47,6 +51,9 @@ public struct ReplayedBackup: Hashable, Sendable, CustomStringConvertible {
     return text + ", with \(timers) and \(effects) pending"
       + (self.completeThrough.map { "; the archive is complete through \($0.millisecondText)" }
         ?? "")
+      + (self.stoppedGroups.isEmpty
+        ? ""
+        : "; not of that moment, since their log ends earlier: \(HostBackupError.list(self.stoppedGroups))")
       + (self.removedGroups.isEmpty
         ? "" : "; removed since then: \(HostBackupError.list(self.removedGroups))")
   }
@@ -71,7 +78,8 @@ extension LogArchive {
   ///
   /// - Parameters:
   ///   - path: The directory of a ``BackupSchedule``, or that of one cluster in there.
-  ///   - point: The restore point. The backup has exactly the entries up to it.
+  ///   - point: The restore point. The backup has exactly the entries up to it. For all groups of a host,
+  ///     the end is the last moment that all their logs have; see ``ReplayedBackup/stoppedGroups``.
   ///   - group: The only group of a host that the backup has; by default it has all that existed
   ///     then.
   ///   - output: A path that is not in use; for a host it becomes a directory. Databases are built
@@ -113,19 +121,36 @@ extension LogArchive {
     let directory: String = try await Self.onlyDirectory(at: path, group: group, files: files)
     let volume = BackupVolume.of(output)
     let target: String = try await Backup.unusedPath(output, on: volume)
-    let scratch = Backup.draft(of: target)
+    let scratch = Backup.draft(of: target + ".replay")
     try await Backup.createDirectory(scratch, on: volume)
     func attempt(isChecking: Bool) async throws -> ReplayedBackup {
       let reader = try await ArchiveReader(directory, isChecking: isChecking, files: files)
-      let search = ArchiveSearch(reader: reader)
-      let proven: LogArchive? =
-        isChecking ? nil : try await search.archive(for: point, group: group)
-      if proven == nil { try await reader.readAll(of: group) }
-      return try await ArchiveConversion(
-        archive: proven ?? reader.archive(), point: point, scratch: scratch, isChecked: isChecking,
-        logger: logger, progress: progress, machine: machine, eventBytesMax: eventBytesMax,
-        acceptsDifferences: acceptsDifferences
+      func archive(for point: RestorePoint, isWhole: Bool) async throws -> LogArchive {
+        let search = ArchiveSearch(reader: reader)
+        if !isWhole, let proven = try await search.archive(for: point, group: group) {
+          return proven
+        }
+        try await reader.readAll(of: group)
+        return reader.archive()
+      }
+      var found: LogArchive = try await archive(for: point, isWhole: isChecking)
+      if point == .end { try found.requireKnownEnd(of: group) }
+      var moment: CommonMoment?
+      if point == .end, group == nil, found.isOfHost {
+        moment = CommonMoment(of: try await found.findLiveHistories(), in: reader.contents)
+      }
+      if let moment {
+        found = try await archive(
+          for: .time(moment.time), isWhole: isChecking || !moment.stoppedLogs.isEmpty)
+      }
+      var backup: ReplayedBackup = try await ArchiveConversion(
+        archive: found, point: moment.map { .time($0.time) } ?? point, scratch: scratch,
+        isChecked: isChecking, logger: logger, progress: progress, machine: machine,
+        eventBytesMax: eventBytesMax, acceptsDifferences: acceptsDifferences,
+        stoppedLogs: moment?.stoppedLogs ?? []
       ).write(group, to: target)
+      backup.completeThrough = moment?.time ?? backup.completeThrough
+      return backup
     }
     let result: Result<ReplayedBackup, any Error>
     do {
@@ -138,6 +163,8 @@ extension LogArchive {
       result = .failure(error)
     }
     await volume.cleanUp { try $0.removeAll(scratch) }
-    return try result.get()
+    let backup: ReplayedBackup = try result.get()
+    for path in [target, target + ".replay"] { await Backup.removeDrafts(of: path) }
+    return backup
   }
 }

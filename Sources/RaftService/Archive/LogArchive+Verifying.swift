@@ -37,7 +37,7 @@ extension LogArchive {
   /// Returns the newest log of the server or registry, and of each group that still exists.
   ///
   /// Existence is judged by the end of the archived registry, or else by the newest backup.
-  private func findLiveHistories() async throws(StorageError) -> [ArchivedHistory] {
+  func findLiveHistories() async throws(StorageError) -> [ArchivedHistory] {
     var registry: GroupRegistry?
     do {
       if self.isOfHost { registry = try await self.registry(at: .end) }
@@ -128,11 +128,7 @@ extension ArchiveReader {
   /// minutes. A longer interval is inferred from the spacing of each server's most recent files.
   private var lagMax: Int {
     let intervalMin: Int = 600
-    let longestPauses: [Int] = self.contents.roundTimes.values.compactMap { times in
-      let recent: Int = (times.last ?? 0) - intervalMin
-      return zip(times, times.dropFirst()).filter { $1 > recent }.map { $1 - $0 }.max()
-    }
-    return 60 + 3 * max(intervalMin, longestPauses.min() ?? 0)
+    return 60 + 3 * max(intervalMin, self.contents.intervalEstimate(overLast: intervalMin))
   }
 
   /// Returns whether a group was removed, as shown by a complete backup that began after its log

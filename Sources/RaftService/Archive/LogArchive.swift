@@ -75,6 +75,8 @@ public struct LogArchive: Sendable {
   /// The names of the groups at the time of a host's newest backup, even an incomplete one; `nil`
   /// if there is none.
   let newestGroups: Set<String>?
+  /// How many of the faults are those of backups that a later, intact one supersedes.
+  let supersededFaultCount: Int
   /// The logs that are still being written, as opposed to those of removed, replaced or recovered
   /// groups.
   ///
@@ -152,6 +154,16 @@ public struct LogArchive: Sendable {
     guard self.histories.contains(where: { $0.number > 0 && $0.name == group }) else {
       throw ClusterError(.notFound, "\(self.directory) has no group '\(group)'")
     }
+  }
+
+  /// Throws if a faulty file may have a later state than the others.
+  func requireKnownEnd(of group: String?) throws(ClusterError) {
+    try self.require(group)
+    guard self.faults.count > self.supersededFaultCount else { return }
+    throw ClusterError(
+      .invalid,
+      "the end is unknown while a file is faulty: move that aside, or name a point; "
+        + self.advice(on: group))
   }
 
   /// Returns the sections of a file, reading its table again if they were not kept in memory.

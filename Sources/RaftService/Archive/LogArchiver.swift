@@ -35,6 +35,8 @@ final class LogArchiver: Sendable {
   private struct State {
     var next = Round()
     var isRunning: Bool = false
+    /// Whether a round has archived the last entries of the stopping server.
+    var hasArchivedLastEntries: Bool = false
     /// The last file of ends that this process wrote.
     var written: ArchiveName?
     /// A cache of the files of ends, which never change once they are written.
@@ -216,7 +218,10 @@ final class LogArchiver: Sendable {
     var ends: Ends = files.ends(of: root.cluster, notAfter: now + self.ageMax)
     if self.uploads == nil { self.progress.release(replicas, through: ends) }
     let archived = replicas.filter { $0.isLeader || round.isLast && $0.continues(ends[$0.cluster]) }
-    guard !archived.isEmpty else {
+    // A host that has archived before says that it stops, even if it has nothing to add.
+    let announcesStop: Bool =
+      round.isLast && server.isRegistry && self.state.withLock { $0.written != nil }
+    guard !archived.isEmpty || announcesStop else {
       self.space.endShortage()
       self.bases.forgetFailure()
       return nil
@@ -250,6 +255,11 @@ final class LogArchiver: Sendable {
       self.space.noteWritten(writer.byteCount)
       self.bases.closeGaps(in: &ends)
       name.kind = .end
+      let isStopping: Bool = self.state.withLock { state in
+        if round.isLast, obstacle == nil { state.hasArchivedLastEntries = true }
+        return state.hasArchivedLastEntries
+      }
+      if isStopping, server.isRegistry { name.tag = .random(in: ArchiveName.stoppingTags) }
       writer = ArchiveWriter(name, in: directory.logs, table, on: self.volume)
       var encoder: EndEncoder = self.state.withLock { $0.encoder }
       // Write a full baseline if a group is ending, since a delta would round its last time down.

@@ -7,7 +7,7 @@ public enum RestorePoint: Hashable, Sendable, CustomStringConvertible {
   case time(Timestamp)
   /// After the entry with this index.
   case index(LogIndex)
-  /// After the last entry that is archived.
+  /// After the last entry that is archived; for all groups of a host, at the last moment that all logs have.
   case end
 
   /// Reads `2027-01-02T09:30:00Z`, `2027-01-02 10:30 +01:00`, `10m ago`, `entry 1234` or `end`.

@@ -18,7 +18,7 @@ extension BackupInfo {
       for name in [output, output + "-wal", output + "-journal"]
       where try files.status(of: name) != nil { throw FileError(.open, name, .alreadyExists) }
     }
-    let draft = "\(output).\(UInt32.random(in: 0 ... .max)).new"
+    let draft = Backup.draft(of: output)
     let file = try await volume.run { files in
       try checkNames(files)
       return try files.open(draft, .createNew)
@@ -36,6 +36,7 @@ extension BackupInfo {
         try files.rename(draft, to: output)
         try? files.syncDirectory(volume.directory)
       }
+      await Backup.removeDrafts(of: output)
       return backup.info
     } catch {
       await volume.cleanUp { try $0.remove(draft) }

@@ -36,11 +36,11 @@ public struct BackupSchedule: Hashable, Sendable {
   /// The log is kept for at least this long, with the first backup of each day. By default it is
   /// `nil`, and the log is kept only as long as the ``keptCount`` newest backups.
   public var logRetention: Duration?
-  /// For how long the first backup of each day is kept, even after its log has expired; default
-  /// `nil`.
+  /// For how long the first backup of each day is kept, even after its log has expired; a week by
+  /// default, and `nil` for no daily backups.
   ///
   /// Days begin at midnight in UTC.
-  public var dailyRetention: Duration?
+  public var dailyRetention: Duration? = .seconds(7 * 86_400)
   /// Copies each finished file to other storage; default `nil`.
   ///
   /// With an upload, a backup or a part of the log counts only once it is uploaded. Retention still

@@ -3,7 +3,7 @@ import RaftConcurrency
 import RaftPlatform
 
 extension BackupUpload {
-  /// Creates an upload that runs a program for each file.
+  /// Creates an upload that runs a program.
   ///
   /// ```swift
   /// schedule.upload = try BackupUpload(command: ["rclone", "copyto", "%p", "backups:%f"])
@@ -14,16 +14,22 @@ extension BackupUpload {
   /// failure, whose error includes the end of the program's standard error, with possible secrets
   /// from the arguments removed.
   ///
-  /// The program gets the environment and the working directory of this process, and no input. Its
+  /// A command with `%d` in place of those two stores many files in one run, which suits the backup of
+  /// many groups. `%d` stands for the schedule's directory, and standard input has the ``File/name`` of
+  /// each file on a line, as `rclone copy %d backups: --files-from-raw -` expects.
+  ///
+  /// The program gets the environment and the working directory of this process. Its
   /// standard output is discarded. It has a process group of its own, so that Ctrl-C does not reach
   /// it. That group is killed when the program ends, or when the upload is cancelled.
   ///
   /// - Parameter command: The program, which is searched in `PATH`, and its arguments.
-  /// - Throws: `ClusterError` of the kind `invalid` if the command is empty, lacks `%p`, or has an
+  /// - Throws: `ClusterError` of the kind `invalid` if the command is empty, has neither `%p` nor `%d`, or has an
   ///   unknown placeholder.
   public init(command: [String]) throws(ClusterError) {
     let parsed: UploadCommand = try UploadCommand(command)
-    self.init(.command(command)) { file in try await parsed.run(for: file) }
+    self.init(.command(command), fileCountMax: parsed.fileCountMax) {
+      try await parsed.run(for: $0)
+    }
   }
 
   /// Creates an upload from a command that a variable or an option gives as one line.
@@ -59,13 +65,19 @@ private struct UploadCommand: Sendable {
     case text(String)
     case path
     case name
+    case directory
   }
+
+  /// So many names fit into a pipe on every system.
+  private static let namesMax: Int = 100
 
   /// The maximum number of concurrent processes.
   ///
   /// It is reached only if processes cannot be killed, as on a volume that hangs.
   private static let processesMax: Int = 64
 
+  /// How many files one run stores.
+  let fileCountMax: Int
   private let programName: String
   private let words: [[Part]]
   /// An empty `ErrorTail` that hides the arguments, which each run copies.
@@ -80,14 +92,20 @@ private struct UploadCommand: Sendable {
     for (number, word) in command.enumerated() {
       words.append(try Self.parts(of: word, called: number == 0 ? "program" : "argument \(number)"))
     }
-    guard !words[0].contains(.path), !words[0].contains(.name) else {
+    guard words[0].count == 1 else {
       throw ClusterError(
         .invalid, "the command's program has a placeholder: give each argument as a word of its own"
       )
     }
-    guard words.joined().contains(.path) else {
+    let takesList: Bool = words.joined().contains(.directory)
+    guard takesList || words.joined().contains(.path) else {
       throw ClusterError(.invalid, "the command lacks %p, which stands for the path of the file")
     }
+    guard !takesList || !words.joined().contains(where: { $0 == .path || $0 == .name }) else {
+      throw ClusterError(
+        .invalid, "a command with %d reads the names from its input, and takes neither %p nor %f")
+    }
+    self.fileCountMax = takesList ? Self.namesMax : 1
     self.programName = Self.name(ofProgram: program)
     self.words = words
     self.errors = ErrorTail(
@@ -123,11 +141,12 @@ private struct UploadCommand: Sendable {
       case "%": text += "%"
       case "p": parts += [.text(exchange(&text, with: "")), .path]
       case "f": parts += [.text(exchange(&text, with: "")), .name]
+      case "d": parts += [.text(exchange(&text, with: "")), .directory]
       default:
         throw ClusterError(
           .invalid,
           "the command's \(label) has an unknown placeholder: write %p for the path, %f for the name, "
-            + "or %% for a percent sign")
+            + "%d for the directory, or %% for a percent sign")
       }
     }
     return parts + [.text(text)]
@@ -142,13 +161,14 @@ private struct UploadCommand: Sendable {
         case .text(let text): word += text
         case .path: word += path
         case .name: word += file.name
+        case .directory: word += path.dropLast(file.name.count)
         }
       }
     }
   }
 
-  /// Runs the command for one file, and throws unless it exits with status 0.
-  func run(for file: BackupUpload.File) async throws {
+  /// Runs the command for at least one file, and throws unless it exits with status 0.
+  func run(for files: [BackupUpload.File]) async throws {
     try Task.checkCancellation()
     let count: Int = self.processCount.withLock { count in
       defer { count = min(count + 1, Self.processesMax) }
@@ -158,7 +178,8 @@ private struct UploadCommand: Sendable {
       throw self.failure("was not started, since \(count) earlier runs have not ended")
     }
     let outcome: CommandRun.Outcome = try await CommandRun.run(
-      self.arguments(for: file), errors: self.errors
+      self.arguments(for: files[0]),
+      input: self.fileCountMax > 1 ? files.map { "\($0.name)\n" }.joined() : "", errors: self.errors
     ) { [processCount] in
       processCount.withLock { $0 -= 1 }
     }

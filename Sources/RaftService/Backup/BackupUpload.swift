@@ -36,15 +36,21 @@ public struct BackupUpload: Hashable, Sendable {
   }
 
   let identity: Identity
-  let perform: @Sendable (File) async throws -> Void
+  /// How many files one call of ``perform`` takes.
+  let fileCountMax: Int
+  let perform: @Sendable ([File]) async throws -> Void
 
   /// Creates an upload that calls a closure for each file.
   public init(_ perform: @escaping @Sendable (File) async throws -> Void) {
-    self.init(.closure(.random(in: 0 ... .max)), perform: perform)
+    self.init(.closure(.random(in: 0 ... .max)), fileCountMax: 1) { try await perform($0[0]) }
   }
 
-  init(_ identity: Identity, perform: @escaping @Sendable (File) async throws -> Void) {
+  init(
+    _ identity: Identity, fileCountMax: Int,
+    perform: @escaping @Sendable ([File]) async throws -> Void
+  ) {
     self.identity = identity
+    self.fileCountMax = fileCountMax
     self.perform = perform
   }
 

@@ -17,7 +17,7 @@ final class BackupUploader: Sendable {
     var isFileMissing: Bool = false
   }
 
-  private static let filesAtOnce: Int = 4
+  private static let callsAtOnce: Int = 4
   private static let runningCountMax: Int = 32
   /// The delays before the retries of a file, since object stores occasionally fail single
   /// requests.
@@ -44,11 +44,14 @@ final class BackupUploader: Sendable {
     async throws(Failure)
   {
     let failure = Promise<Failure>()
-    await Array(names.indices).forEach(atOnce: Self.filesAtOnce) { position in
+    let step: Int = self.upload.fileCountMax
+    await Array(stride(from: 0, to: names.count, by: step)).forEach(atOnce: Self.callsAtOnce) {
+      first in
       guard failure.current == nil else { return }
+      let positions: Range<Int> = names.indices[first...].prefix(step)
       do throws(Failure) {
-        try await self.upload(names[position])
-        await onSuccess(position)
+        try await self.upload(together: Array(names[positions]))
+        for position in positions { await onSuccess(position) }
       } catch {
         failure.fulfill(error)
       }
@@ -57,30 +60,40 @@ final class BackupUploader: Sendable {
   }
 
   /// Uploads one file, given by its path below the directory of the schedule, with a few retries.
-  func upload(_ name: String) async throws(Failure) {
+  func upload(_ name: String) async throws(Failure) { try await self.upload(together: [name]) }
+
+  private func upload(together names: [String]) async throws(Failure) {
     for pause in Self.pauses {
-      do { return try await self.attempt(name) } catch {
+      do { return try await self.attempt(names) } catch {
         guard !error.isFileMissing, !Task.isCancelled else { throw error }
       }
       await self.volume.clock.sleep(for: pause)
     }
-    try await self.attempt(name)
+    try await self.attempt(names)
   }
 
-  private func attempt(_ name: String) async throws(Failure) {
+  private func attempt(_ names: [String]) async throws(Failure) {
     func failure(_ reason: String) -> Failure {
-      Failure(description: "the upload of \(name) failed: \(reason.prefix(2000))")
+      let others: String = names.count > 1 ? " and \(names.count - 1) more files" : ""
+      return Failure(
+        description: "the upload of \(names[0])\(others) failed: \(reason.prefix(2000))")
     }
     guard !Task.isCancelled else { throw failure("it was cancelled") }
-    let path: String = FilePath.joining(self.root, name)
-    let status: FileStatus?
-    do { status = try await self.volume.run { try $0.status(of: path) } } catch {
+    let paths: [String] = names.map { FilePath.joining(self.root, $0) }
+    let sizes: [Int?]
+    do {
+      sizes = try await self.volume.run { files in try paths.map { try files.status(of: $0)?.size }
+      }
+    } catch {
       throw failure(error.message)
     }
-    guard let status else {
-      throw Failure(description: "\(path) was deleted before its upload", isFileMissing: true)
+    if let position = sizes.firstIndex(of: nil) {
+      throw Failure(
+        description: "\(paths[position]) was deleted before its upload", isFileMissing: true)
     }
-    let file = BackupUpload.File(name: name, path: path, byteCount: status.size)
+    let files: [BackupUpload.File] = names.indices.map {
+      BackupUpload.File(name: names[$0], path: paths[$0], byteCount: sizes[$0] ?? 0)
+    }
     guard self.runningCount.withLock({ $0 }) < Self.runningCountMax else {
       throw failure("\(Self.runningCountMax) earlier uploads ignore their cancellation")
     }
@@ -90,15 +103,15 @@ final class BackupUploader: Sendable {
     let task = Task(executorPreference: clock.taskExecutor) {
       defer { self.runningCount.withLock { $0 -= 1 } }
       do {
-        try await clock.asApplication { try await self.upload.perform(file) }
+        try await clock.asApplication { try await self.upload.perform(files) }
         outcome.fulfill(.success(()))
       } catch {
         outcome.fulfill(.failure(error))
       }
     }
     defer { task.cancel() }
-    // Allow a minute, plus the time to send the file at 1 Mbit/s.
-    let seconds: Int = 60 + file.byteCount >> 17
+    // Allow a minute, plus the time to send the files at 1 Mbit/s and half a second for each further one.
+    let seconds: Int = 60 + files.map(\.byteCount).reduce(0, +) >> 17 + files.count / 2
     switch await outcome.value(within: .seconds(seconds), on: clock) {
     case .success?: return
     case .failure(let error)?: throw failure("\(error)")

@@ -151,6 +151,7 @@ extension HostBackupInfo {
         try files.renameDirectory(draft, to: target)
         try files.syncDirectory(parent)
       }
+      await Backup.removeDrafts(of: whole, on: volume)
       failure?.incompleteBackup = target
       if let failure { throw failure }
       return info

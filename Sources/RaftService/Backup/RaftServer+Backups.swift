@@ -17,14 +17,16 @@ extension RaftServer {
   ///     ``BackupInfo/unappliedCount``.
   ///   - progress: Called after each written piece.
   /// - Throws: `ClusterError` if there is no quorum, the server is a witness or the machine
-  ///   declines the snapshot; `StorageError` if a file cannot be read or written, or its volume
-  ///   does not respond for a minute; `CancellationError`.
+  ///   declines the snapshot; `StorageError` if a file cannot be read or written, its volume does
+  ///   not respond for a minute, or the path has anything else than a backup of this cluster; `CancellationError`.
   @discardableResult
   public func backUp(
     to path: String, consistency: ReadConsistency = .linearizable,
     progress: (@Sendable (BackupProgress) -> Void)? = nil
   ) async throws -> BackupInfo {
-    try await self.backUp(to: path, on: .of(path), consistency, progress)
+    let info: BackupInfo = try await self.backUp(to: path, on: .of(path), consistency, progress)
+    await Backup.removeDrafts(of: path)
+    return info
   }
 
   /// Writes a backup to a file on the given volume.

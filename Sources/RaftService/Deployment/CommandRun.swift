@@ -40,13 +40,15 @@ final class CommandRun: Sendable {
   ///
   /// - Parameters:
   ///   - words: The program and its arguments.
+  ///   - input: Its standard input, which must fit into a pipe.
   ///   - errors: The buffer that collects its standard error.
   ///   - whenGone: Called once, when no process is left. After a cancellation, that may be after
   ///     this function has returned.
   /// - Returns: How the program ended.
   /// - Throws: `CancellationError`, without waiting for the killed process.
   static func run(
-    _ words: [String], errors: ErrorTail, whenGone: @escaping @Sendable () -> Void
+    _ words: [String], input: String = "", errors: ErrorTail,
+    whenGone: @escaping @Sendable () -> Void
   ) async throws -> Outcome {
     let run: CommandRun = CommandRun()
     let done: Promise<Outcome> = Promise()
@@ -57,7 +59,7 @@ final class CommandRun: Sendable {
     do throws(ThreadCreationError) {
       try withSignalsBlocked { () throws(ThreadCreationError) in
         try SystemThread.start(named: "raft-command") {
-          let outcome: Outcome = run.perform(words, errors: errors)
+          let outcome: Outcome = run.perform(words, input: input, errors: errors)
           whenGone()
           done.fulfill(outcome)
         }
@@ -87,14 +89,21 @@ final class CommandRun: Sendable {
   // MARK: The thread
 
   /// Starts the process, collects its standard error, and reaps it.
-  private func perform(_ words: [String], errors: ErrorTail) -> Outcome {
+  private func perform(_ words: [String], input: String, errors: ErrorTail) -> Outcome {
+    var inputEnds: [Int32] = [-1, -1]
+    guard raft_open_pipe(&inputEnds) == 0 else { return .notStarted(code: errno) }
+    defer { close(inputEnds[0]) }
+    let isWritten: Bool = write(inputEnds[1], input, input.utf8.count) == input.utf8.count
+    close(inputEnds[1])
+    guard isWritten else { return .notStarted(code: EPIPE) }
     var ends: [Int32] = [-1, -1]
     guard raft_open_pipe(&ends) == 0 else { return .notStarted(code: errno) }
     defer { close(ends[0]) }
     let process: pid_t
     do throws(SpawnError) {
       defer { close(ends[1]) }
-      process = try spawnProcess(words, environment: environ, output: nil, errors: ends[1])
+      process = try spawnProcess(
+        words, environment: environ, input: inputEnds[0], output: nil, errors: ends[1])
     } catch {
       return .notStarted(code: error.code)
     }

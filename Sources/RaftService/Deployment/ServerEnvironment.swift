@@ -38,8 +38,8 @@ public struct ServerEnvironment: Sendable {
   /// its certificates. An unknown variable with the prefix causes a warning in the server's log
   /// output.
   ///
-  /// Quotes around a value are part of it, and cause a warning. A directory in quotes is an error,
-  /// unless it exists under that name and so may hold the server's data.
+  /// Quotes around a value are part of it, and cause a warning. A directory in quotes, or with
+  /// a comment behind it, is an error unless it exists under that name and so may hold the server's data.
   ///
   /// - Parameters:
   ///   - prefix: The beginning of all names.
@@ -59,6 +59,7 @@ public struct ServerEnvironment: Sendable {
     let resumes: Bool? = try reader.value("RESUME_AFTER_RESTORE", VariableReader.flag)
     let backups = try Self.backups(&reader)
     let security = try Self.security(&reader)
+    let plainText: Bool? = try reader.value("ALLOW_PLAIN_TEXT", VariableReader.flag)
     let operators = try reader.value("ALLOW_OPERATORS", VariableReader.flag)
     let clients = try reader.value("ALLOW_CLIENTS", VariableReader.flag)
     let delay = try reader.value("SHUTDOWN_DELAY", VariableReader.duration)
@@ -74,6 +75,7 @@ public struct ServerEnvironment: Sendable {
       options.resumesAfterRestore = resumes ?? options.resumesAfterRestore
       options.backups = backups ?? options.backups
       options.transport.security = security ?? options.transport.security
+      options.allowsPlainText = plainText ?? options.allowsPlainText
       options.allowsOperators = operators ?? options.allowsOperators
       options.allowsClients = clients ?? options.allowsClients
       options.shutdownDelay = delay ?? options.shutdownDelay
@@ -127,7 +129,7 @@ public struct ServerEnvironment: Sendable {
     }
     var schedule = BackupSchedule(in: directory, logEvery: logInterval)
     schedule.logRetention = logRetention
-    schedule.dailyRetention = dailyRetention
+    schedule.dailyRetention = dailyRetention ?? schedule.dailyRetention
     schedule.upload = upload
     if let interval { schedule.interval = interval }
     if let count { schedule.keptCount = Int(clamping: count) }

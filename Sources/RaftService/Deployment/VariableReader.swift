@@ -12,11 +12,12 @@ struct VariableReader {
   typealias Syntax<Value> = (name: String, read: @Sendable (String) -> Value?)
 
   static let text: Syntax<String> = ("text", { $0 })
-  /// A path, which may be in quotes only if it exists under that name.
+  /// A path, which may be in quotes or end with a comment only if it exists under that name.
   ///
-  /// A quoted absolute path would be created below the working directory instead of on its volume.
+  /// A file of variables can leave both in a value. Such a path would be created beside its volume.
   static let directory: Syntax<String> = (
-    "a path without quotes around it", { Self.isQuoted($0) && access($0, F_OK) != 0 ? nil : $0 }
+    "a path without quotes around it or a comment behind it",
+    { (Self.isQuoted($0) || Self.hasComment($0)) && access($0, F_OK) != 0 ? nil : $0 }
   )
   static let number: Syntax<UInt64> = ("a number", { UInt64($0) })
   static let count: Syntax<Int> = ("a number from 1 on", { Int($0).flatMap { $0 > 0 ? $0 : nil } })
@@ -55,6 +56,10 @@ struct VariableReader {
   /// keeps.
   private static func isQuoted(_ text: String) -> Bool {
     text.count > 1 && text.first == text.last && (text.first == "\"" || text.first == "'")
+  }
+
+  private static func hasComment(_ text: String) -> Bool {
+    zip(text, text.dropFirst()).contains { $0.isWhitespace && $1 == "#" }
   }
 
   /// Parses a size with an optional unit.

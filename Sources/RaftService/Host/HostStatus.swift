@@ -258,7 +258,10 @@ extension HostStatus.Group {
       (self.isUnavailable, self.problem) = (true, "its leader has no contact with a majority")
     } else if let problem = metrics?.problems.first, problem.kind != .removed || !isMoving {
       self.problem = problem.description
-    } else if self.isSilent, let metrics, metrics.applied.nextIndex < metrics.committed.nextIndex {
+    } else if let metrics, metrics.applied.nextIndex < metrics.committed.nextIndex,
+      node?.hosting?.quiescentTime ?? .zero >= .seconds(1)
+    {
+      // A healthy replica may fall silent a moment before it has applied its last entry.
       self.problem = "its machine is slow or hangs at entry \(metrics.applied.nextIndex)"
     } else if let shortage = replica?.log.shortage {
       self.problem = shortage.message

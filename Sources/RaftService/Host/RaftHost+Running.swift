@@ -63,6 +63,9 @@ extension RaftHost {
         group.addTask { await self.discardAbandonedSuccessors() }
         group.addTask { await self.replicas.retryReplicas() }
         group.addTask { await self.checkFiles() }
+        group.addTask {
+          await LogEraser.run(on: self.clock) { self.replicas.all.compactMap(\.server) }
+        }
         group.addTask { await self.followRival() }
         group.addTask { await self.placeReplicas() }
         group.addTask { await self.balance() }

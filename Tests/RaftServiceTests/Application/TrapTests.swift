@@ -43,7 +43,7 @@ private enum End: Codable, CaseIterable {
     case .abortFromOutside:
       let words = ["/bin/sh", "-c", "kill -ABRT \(getpid())"].map { $0.withCString { strdup($0) } }
       var child = pid_t()
-      #expect(raft_spawn(&child, words + [nil], [nil], 1, -1) == 0)
+      #expect(raft_spawn(&child, words + [nil], [nil], -1, 1, -1) == 0)
     case .killAfterHandledFault:
       raise(SIGSEGV)
       raise(SIGKILL)

@@ -45,16 +45,18 @@ package struct OptionVariables: Sendable {
   /// The value that the option's variable gives it; `nil` if that leaves the option unset.
   ///
   /// An empty variable is an empty value, not a missing one: a mistake in a template must not start
-  /// a server without its directory or its certificates. A directory in quotes would be created below
-  /// the working directory, so it is rejected unless it exists under that name.
+  /// a server without its directory or its certificates. A directory in quotes, or with a comment behind
+  /// it, would be created beside its volume, so it is rejected unless it exists under that name.
   package func value(of option: Help.Option) throws(UsageError) -> String? {
     let name = self.name(for: option.name)
     guard option.hasVariable, let bytes = self.values[name] else { return nil }
     guard let text = String(validating: bytes, as: UTF8.self) else {
       throw UsageError("\(name) is not valid UTF-8")
     }
-    if option.value == "DIR", Self.isQuoted(bytes), access(text, F_OK) != 0 {
-      throw UsageError("\(name) must be a path without quotes around it, not '\(text)'")
+    let hasComment: Bool = zip(text, text.dropFirst()).contains { $0.isWhitespace && $1 == "#" }
+    if option.value == "DIR", Self.isQuoted(bytes) || hasComment, access(text, F_OK) != 0 {
+      throw UsageError(
+        "\(name) must be a path without quotes around it or a comment behind it, not '\(text)'")
     }
     guard option.value == nil else { return text }
     switch text.lowercased() {

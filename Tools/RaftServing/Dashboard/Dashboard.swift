@@ -22,7 +22,6 @@ package struct Dashboard: Sendable {
 
   static var portSettings: HTTPServer.Configuration {
     var settings = HTTPServer.Configuration(limits: HTTPLimits(bodyBytes: 1024), connections: 128)
-    settings.browserGuard = HTTPServer.BrowserGuard()
     settings.browserGuard?.isForBrowsersOnly = true
     return settings
   }

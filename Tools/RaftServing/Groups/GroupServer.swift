@@ -36,7 +36,8 @@ package struct GroupServer: Sendable {
         .init("store", "file|sqlite", "sqlite keeps each group in a database. Default: file."),
         .init("groups", "N", "Over how many groups the keys are spread."),
         .init("election-timeout-min", "MS", "The election timeout with --small. Default: 500."),
-        .init("small", nil, "Use short timeouts and small files, and check invariants."), .parent,
+        .init("small", nil, "Use short timeouts and small files, and check invariants."),
+        .allowPlainText, .parent,
       ] + AutopilotOptions.help,
       examples: [
         "\(program) serve --id 1 --data d --api-addr [::1]:1 --raft-addr [::1]:2 --peers [::1]:2 --groups 9"
@@ -115,6 +116,7 @@ package struct GroupServer: Sendable {
   private func configure(_ options: inout RaftHostOptions, _ logger: NodeLogger) {
     (options.server.logger, options.server.allowsOperators) = (logger, true)
     options.server.advertisedAddress = self.options.advertised
+    options.server.allowsPlainText = self.options.allowsPlainText
     options.server.clusterName = self.clusterName
     self.autopilot.apply(to: &options.server)
     guard self.isSmall else { return }

@@ -10,6 +10,7 @@ package struct TestServerOptions: Sendable {
   package let location: ServerLocation
   package let advertised: String?
   package let peers: [String]
+  package let allowsPlainText: Bool
   private let parent: Int32?
 
   package var address: String { "\(self.location.raft)" }
@@ -20,6 +21,7 @@ package struct TestServerOptions: Sendable {
     self.location = try ServerLocation(arguments)
     self.advertised = arguments.value("advertise-raft-addr")
     self.peers = [try arguments.required("peers")]
+    self.allowsPlainText = arguments.has("allow-plain-text")
     self.parent = try arguments.number("parent", in: 1...Int32.max)
   }
 
@@ -45,7 +47,6 @@ package struct TestServerOptions: Sendable {
     }
     var settings = HTTPServer.Configuration()
     settings.handlerExecutor = loop
-    settings.browserGuard = HTTPServer.BrowserGuard()
     settings.handlerTimeout = limit
     return try await HTTPServer.bind(to: self.location.api, on: loop, settings) {
       await respond($0)

@@ -4,7 +4,7 @@ package import RaftHTTP
 
 /// Rejects the requests of clients that lack the right for them.
 package struct AccessControl: Sendable {
-  /// The list; without one, every certificate of the authority has all rights.
+  /// The list; without one, a client's certificate may read and write, and only `admin` may operate.
   private let list: ReloadingFiles<AccessList, AccessListError>?
 
   /// Reads the list in a file, and again when it is replaced.
@@ -37,13 +37,8 @@ package struct AccessControl: Sendable {
   /// The response to a request that is not permitted; `nil` if it is.
   package func rejection(of request: HTTPRequest, needing needed: Permission) -> HTTPResponse? {
     let list = self.list?.value
-    let right =
-      if let list {
-        list.right(of: request)
-      } else {
-        // Plain connections exist only where the port accepts both for a while.
-        request.identity == nil || request.identity?.name != nil ? Permission.operate : nil
-      }
+    let right: Permission? =
+      if let list { list.right(of: request) } else { Self.defaultRight(of: request.identity) }
     if let right, right >= needed { return nil }
     let token = request.bearerToken
     if token?.isEmpty == true {
@@ -62,6 +57,13 @@ package struct AccessControl: Sendable {
     return .challenge(
       .forbidden, "your right is '\(right)', and this needs '\(needed)'",
       token == nil ? nil : "insufficient_scope", scope: needed.rawValue)
+  }
+
+  private static func defaultRight(of identity: PeerIdentity?) -> Permission? {
+    // Plain connections exist only where the port accepts both for a while.
+    guard let identity, !identity.isMember else { return .operate }
+    guard let name = identity.name, identity.application == nil else { return nil }
+    return name == "admin" && identity.isOfCluster ? .operate : .write
   }
 
   /// Lets the certificates and tokens that may operate use `raftctl` at the raft port.

@@ -1,10 +1,13 @@
 package import RaftCommandLine
 package import RaftHTTP
 
-/// How a server protects its ports: the options `--tls…`, `--access` and `--browser-names`.
+/// How a server protects its ports: the options `--tls…`, `--allow-plain-text`, `--access` and
+/// `--browser-names`.
 package struct SecurityOptions: Equatable, Sendable {
   /// The directory of the certificates; `nil` for plain connections.
   package var certificates: String?
+  /// Whether ports without TLS may listen at other addresses than loopback.
+  package var allowsPlainText: Bool = false
   /// Which connections are encrypted.
   package var mode = ConnectionSecurity.Mode.require
   /// The names by which certificates identify members.
@@ -20,7 +23,12 @@ package struct SecurityOptions: Equatable, Sendable {
   /// Reads the options of a server.
   package init(_ arguments: Arguments) throws(UsageError) {
     self.certificates = arguments.value("tls")
+    self.allowsPlainText = arguments.has("allow-plain-text")
     self.access = arguments.value("access")
+    guard self.access == nil || self.certificates != nil else {
+      throw arguments.error(
+        "--access needs certificates, since the raft port admits everybody without them: --tls DIR")
+    }
     for name in arguments.value("browser-names")?.split(whereSeparator: { $0 == "," || $0 == " " })
       ?? []
     {
@@ -64,16 +72,11 @@ package struct SecurityOptions: Equatable, Sendable {
 
   /// Reads the certificates and the list of rights, whose changes go to `log`.
   package func open(log: @escaping @Sendable (String) -> Void) throws(Failure) -> Parts {
-    var connections = try self.certificates.map { directory throws(Failure) in
-      try ConnectionSecurity.opened(directory, self.mode, names: self.names)
-    }
-    guard self.access != nil || connections != nil else {
-      return Parts(connections: nil, access: nil)
-    }
+    guard let certificates else { return Parts(connections: nil, access: nil) }
+    let connections = try ConnectionSecurity.opened(certificates, self.mode, names: self.names)
     do throws(AccessListError) {
       let access = try AccessControl(file: self.access, log: log)
-      connections = connections.map(access.grantingOperators)
-      return Parts(connections: connections, access: access)
+      return Parts(connections: access.grantingOperators(in: connections), access: access)
     } catch {
       throw Failure(.unusable, "--access: \(error)")
     }
@@ -89,9 +92,15 @@ extension Help.Option {
         + "tls.key, and the trusted authorities ca.crt."),
     Self(
       "access", "FILE",
-      "Who may read, write and operate at the API port. Default: with --tls every client with a "
-        + "certificate, otherwise every client."),
+      "With --tls: who may read, write and operate. Default: every client's certificate may read "
+        + "and write, and the one named admin may operate."),
   ]
+
+  /// The option for a network on which everybody is trusted.
+  package static let allowPlainText = Self(
+    "allow-plain-text", nil,
+    "Listen at other addresses than loopback without --tls. Anybody who reaches a port can then "
+      + "read and change all data.")
 
   /// The option for pages that are opened through a proxy or an alias.
   package static let browserNames = Self(

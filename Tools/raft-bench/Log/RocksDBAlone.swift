@@ -1,5 +1,5 @@
 #if RocksDB
-import CRocksDB
+import CRaftRocksDB
 import RaftConcurrency
 import Synchronization
 

@@ -49,6 +49,7 @@ struct JournalServer: Sendable {
       ($0.logger, $0.allowsClients, $0.eventBytesMax) = (
         logger, true, JournalHistory().eventBytesMax
       )
+      $0.allowsPlainText = self.options.allowsPlainText
       $0.configuration.electionTimeoutMin = .milliseconds(500)
       $0.configuration.electionTimeoutMax = .milliseconds(900)
       ($0.configuration.snapshotAfter, $0.configuration.entriesKept) = (200, 50)

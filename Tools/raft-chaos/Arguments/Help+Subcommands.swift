@@ -105,7 +105,8 @@ extension Help {
       Option("raft-addr", "HOST:PORT", "The address for peers and clients."),
       Option("peers", "ADDRS", "The addresses of the initial servers for peers."),
       Option("effects", "FILE", "The file to which effects are appended."),
-      Option("store", "file|sqlite", "sqlite keeps the journal in SQLite. Default: file."), .parent,
+      Option("store", "file|sqlite", "sqlite keeps the journal in SQLite. Default: file."),
+      .allowPlainText, .parent,
     ],
     examples: [
       "raft-chaos serve-journal --data d --effects e --api-addr $API --raft-addr $RAFT --peers $RAFT"

@@ -63,6 +63,8 @@ final class ChaosServer: Sendable {
         "RAFT_FAULTS_DATA=\(location.data)", "RAFT_FAULTS_MEDIUM=\(directory)/medium",
         // The runtime's report of a crash takes many seconds, and outlasts a server that is killed.
         "SWIFT_BACKTRACE=enable=no",
+        // The addresses are those of a private network. An older release ignores an unknown variable.
+        "RAFT_KV_ALLOW_PLAIN_TEXT=true", "RAFT_CHAOS_ALLOW_PLAIN_TEXT=true",
       ]
     self.process = ServerProcess(id, at: location, log: directory + "/log") {
       location throws(Failure) in

@@ -46,7 +46,7 @@ extension Help {
     Option(
       "store", "file|memory|sqlite|rocksdb",
       "The store for log and snapshots. sqlite is the file store with the map in a database, and "
-        + "converts its directory; rocksdb also keeps the map. Default: file with --data, else memory."
+        + "converts its directory; rocksdb also keeps the map. Default: file."
     ),
     Option("segment-size", "BYTES", "The size of a log segment, such as 64k. Default: 48 MiB."),
     Option("reserve-size", "BYTES", "Space reserved for a full disk; 0: none. Default: 8 MiB."),
@@ -68,7 +68,7 @@ extension Help {
   ]
 
   private static let network: [Option] = [
-    .transport, .tlsMode, .tlsNames, .tlsMembers, .browserNames,
+    .transport, .allowPlainText, .tlsMode, .tlsNames, .tlsMembers, .browserNames,
     Option(
       "snapshot-rate", "BYTES",
       "The limit for all outgoing snapshots, in bytes a second; 0, the default: none."),
@@ -126,7 +126,7 @@ extension Help {
       "raft-kv serve --id 1 --api-addr 127.0.0.1:21001 --raft-addr 127.0.0.1:22001 --data n1",
       "curl -d '[]' 127.0.0.1:21001/init",
       "raft-kv serve --api-addr a:21001 --raft-addr a:22001 --data n --forward-writes \\",
-      "              --peers a:22001,b:22001,c:22001",
+      "              --peers a:22001,b:22001,c:22001 --tls tls/member-1",
     ])
 
   static let clientOptions =

@@ -113,6 +113,10 @@ struct ServeOptions: Equatable, HostOptions {
     self.log = try LogOptions(arguments)
     self.writesMax = try arguments.number("writes-max", in: 1...100_000) ?? self.writesMax
     self.parent = try arguments.number("parent", in: 1...Int32.max)
+    guard arguments.has("data") || arguments.has("store") else {
+      throw arguments.error(
+        "--data is missing: give a directory, or --store memory to lose all data at each stop")
+    }
   }
 
   private static func id(_ arguments: Arguments) throws(UsageError) -> NodeID {

@@ -32,10 +32,9 @@ extension API {
     guard (1...256).contains(key?.utf8.count ?? 1) else {
       return .text("\(Self.keyField) must have 1 to 256 bytes\n", .badRequest)
     }
-    // Different bytes that are no UTF-8 would become the same key.
-    guard key?.unicodeScalars.contains("\u{FFFD}") != true,
-      request.headers.values(named: Self.keyField).allSatisfy({ $0 == key })
-    else { return .text("\(Self.keyField) must have one value, in UTF-8\n", .badRequest) }
+    guard request.headers.values(named: Self.keyField).allSatisfy({ $0 == key }) else {
+      return .text("\(Self.keyField) must have one value\n", .badRequest)
+    }
     return await Self.reply(to: request) { (write: WriteRequest) throws(WriteFailure) in
       try await self.checkQuota(
         CollectionOfOne(write), key: key, isForwarded: self.forwardTimeout != nil)

@@ -292,6 +292,9 @@ extension Help {
       exactly the entries up to the point. Progress goes to standard error. The exit status is 1 if the
       point cannot be restored, and 'backup verify DIR' lists those that can.
 
+      The end of a host's archive is the last moment that the logs of all groups have. A group whose log
+      ends much earlier is restored to its own end, and is named.
+
       This is for a state in SQLite. For one in memory, the application calls LogArchive.replay.
       """,
     examples: ["raftctl backup replay /backups acme.backup --group acme --until '10m ago'"])

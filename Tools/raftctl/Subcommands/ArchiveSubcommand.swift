@@ -58,6 +58,7 @@ struct ArchiveSubcommand: Equatable, Sendable {
     let line = JSONWriter.line { writer in
       writer.member("file", self.output)
       writer.member("removed_groups", backup.removedGroups)
+      writer.member("stopped_groups", backup.stoppedGroups)
       writer.member("complete_through", backup.completeThrough?.millisecondText)
       writer.member("states") { writer in
         writer.array(backup.states) { writer, state in

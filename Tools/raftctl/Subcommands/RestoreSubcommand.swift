@@ -57,15 +57,12 @@ struct RestoreSubcommand: Equatable, Sendable {
   func replace(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let name: String = try await self.groupToReplace()
     return try await self.options.connect { connect in
-      let address: String = await self.options.chooseServer(connect)
-      let client: OperatorClient = connect(address)
       let line = ProgressLine()
       defer { line.clear() }
-      let work = Task {
-        try await client.replaceGroup(name, restoring: self.path) { line.show($0) }
-      }
+      let work = Task { try await self.replace(name, connect) { line.show($0) } }
       if await stop.race({ await work.result }) == nil { work.cancel() }
-      do { try await work.value } catch let error as StorageError {
+      let address: String
+      do { address = try await work.value } catch let error as StorageError {
         throw BackupSubcommand.failure(error)
       } catch let error as ClusterError where error.kind == .notFound {
         throw Failure(.noMatch, error.message.printable)
@@ -77,6 +74,28 @@ struct RestoreSubcommand: Equatable, Sendable {
           ? JSONWriter.line { $0.member("replaced", name) }
           : "\(self.path): the group '\(name.printable)' is replaced\n",
         holds: await self.settleHolds(of: [name], at: address, connect))
+    }
+  }
+
+  /// Replaces the group through one host, and through another if that one fails while the group is unchanged.
+  ///
+  /// - Returns: The address of the host that has done it.
+  private func replace(
+    _ name: String, _ connect: @escaping GroupChoice.Connect,
+    progress: @escaping @Sendable (String) -> Void
+  ) async throws -> String {
+    var failed: Set<String> = []
+    var address: String = await self.options.chooseServer(connect)
+    while true {
+      do {
+        try await connect(address).replaceGroup(name, restoring: self.path, progress: progress)
+        return address
+      } catch let error as ClusterError where error.kind == .unavailable {
+        guard (try? await connect(address).status()) == nil else { throw error }
+        failed.insert(address)
+        address = await self.options.chooseServer(connect)
+        guard !failed.contains(address) else { throw error }
+      }
     }
   }
 

@@ -27,7 +27,8 @@ extension Help {
       "recent-size", "MIB",
       "How much of the new readings stays in memory and in the log before it is merged into "
         + "compact blocks. Default: 32."),
-    .transport, .tlsMode, .tlsNames, .tlsMembers, .browserNames, .shutdownDelay, .parent,
+    .transport, .allowPlainText, .tlsMode, .tlsNames, .tlsMembers, .browserNames, .shutdownDelay,
+    .parent,
     Option(
       "allow-cuts", nil,
       "Accept POST /cut?servers=N,N&milliseconds=N: send nothing to these servers for that "

@@ -260,7 +260,7 @@ function showGroups({ groups }) {
     ["State", "", (group) => h(`span.state.${tones[group.state]}`, sentence(group.state))],
     ["Leader", "medium", (group) => group.leader],
     ["Nodes", "text", (group) => group.servers.join(", ")],
-    ["Applied", "number.wide", (group) => number(group.applied)],
+    ["Applied", "number.text.wide", (group) => number(group.applied)],
     ["Problem", "text.medium", (group) => group.problem ?? ""],
   ];
   show("groups", table(columns, rows, count ? "No group matches." : "There are no groups."));
