@@ -169,11 +169,27 @@ struct ConfigurationTests {
       .shrink(shard, Epoch(5), by: ServerID(1), without: ServerID(2)),
       .filled(shard, Epoch(5), by: ServerID(1), ServerID(2)),
       .setParameters(PlacementParameters()), .balance, .keep(days: 30), .keep(days: nil),
+      .nameDatabase("plant"),
     ] as [FleetCommand] {
       var writer = JSONWriter()
       writer.write(command)
       #expect(try FleetCommand(json: JSONDocument(writer.finish()).root) == command)
     }
+  }
+
+  @Test("The database keeps its first name, which is part of the state only if there is one")
+  func database() throws {
+    let before: FleetConfiguration = try Self.fleet(of: 3, shards: 6)
+    #expect(!String(decoding: before.bytes, as: UTF8.self).contains("database"))
+    var fleet: FleetConfiguration = before
+    try fleet.apply(.nameDatabase("plant"), at: 300)
+    try fleet.apply(.nameDatabase("plant"), at: 301)
+    #expect(throws: FleetRejection.otherDatabase("plant")) {
+      try fleet.apply(.nameDatabase("test"), at: 302)
+    }
+    #expect(fleet.database == "plant")
+    #expect(fleet.digest != before.digest)
+    #expect(try FleetConfiguration(json: JSONDocument(fleet.bytes).root) == fleet)
   }
 
   @Test("How long readings are kept is part of the state only if it was said")

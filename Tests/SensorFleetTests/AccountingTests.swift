@@ -66,6 +66,9 @@ struct AccountingTests {
     ),
     (#"{"time":$,"date":5} {"date":null,"time":$,"t":1}"#, "device=a", "a date=5.0@0; a t=1.0@0"),
     (#"{"ts":$,"t":1}"#, "device-column=id", "row 1"),
+    (#"{"ts":$,"t":NaN,"u":Infinity,"v":-Infinity,"\"NaN":-1}"#, "device=a", #"a "NaN=-1.0@0"#),
+    (#"{"device":NaN,"ts":$,"t":1}"#, "", "row 1"),
+    (#"{"ts":NaN,"values":{"t":1}}"#, "device=a", "row 1"),
     (
       #"{"ts":$,"t":\#n{"ts":$,"u":2}\#n{"ts\#n{\#n{"ts":$,"v":3}"#, "device=a",
       "a u=2.0@0; a v=3.0@0; row 1; row 3; row 4"
@@ -150,6 +153,14 @@ struct AccountingTests {
   func ownLines(text: String, expected: String) {
     let rows = LineProtocol.parse(text.replacing("$", with: "1795246200"), now: 1_800_000_000_000)
     #expect(Self.brief(rows.readings.map(\.reading), rows.rejected.map(\.description)) == expected)
+  }
+
+  @Test("A request's NaN costs only its own value, and is reported")
+  func notANumber() throws {
+    let text: String = #"{"device":"a","time":1795246200,"t":NaN,"h":40}"#
+    let rows: ParsedRows = try JSONReadings.parse(Array(text.utf8), now: 1_800_000_000_000)
+    #expect(Self.brief(rows.readings.map(\.reading), []) == "a h=40.0@0")
+    #expect(rows.leftOut.map(\.field) == ["t"])
   }
 
   @Test("Numbers that are not stored are reported as numbers")

@@ -20,7 +20,7 @@ struct InfluxTests {
     ("/write?precision=u", "a u=1 1700000000000000", "204 "),
     ("/write?precision=m", "a m=1 28333333", "204 "),
     ("/write?precision=h", "a h=1 472222", "204 "),
-    ("/api/v2/write?bucket=y&precision=s", "a s=1,t=\"x\" 1700000000", "204 "),
+    ("/api/v2/write?bucket=x&precision=s", "a s=1,t=\"x\" 1700000000", "204 "),
     ("/write", "", "204 "),
     ("/write", "[w] " + (0..<70).map { "v\($0)=1" }.joined(separator: ","), "204 "),
     (
@@ -59,6 +59,32 @@ struct InfluxTests {
           request, to: server.api, within: .generous)
         #expect(response.status.code == status, "\(response.text)")
       }
+    }
+  }
+
+  @Test("All servers accept the first database that gets a reading, and no other")
+  func oneDatabase() async throws {
+    try await RigFixture.withFleet(servers: 2, shards: 2, replicas: 1, inMotion: 1) { rig, _ in
+      let empty: HTTPResponse = try await rig.send(.post, "/write?db=probe")
+      #expect(empty.status == .noContent)
+      let accepted: [String] = [
+        "/write?db=plant", "/write?db=plant&rp=autogen", "/api/v2/write?bucket=plant/", "/write",
+      ]
+      let rejected: [String] = [
+        "/write?db=test", "/write?db=plant&rp=week", "/api/v2/write?bucket=test",
+      ]
+      for target in accepted + rejected {
+        for server in rig.all.reversed() {
+          let isAccepted: Bool = accepted.contains(target)
+          let line: String = "a v=\(isAccepted ? 1 : 2) 1700000000000000000"
+          let response: HTTPResponse = try await rig.send(.post, target, line, to: server)
+          #expect(response.status == (isAccepted ? .noContent : .notFound), "\(target)")
+          #expect(isAccepted || response.text.contains("this one's is 'plant'"))
+        }
+      }
+      let stored: String = try await rig.client.ask(.get, "/query?device=a&from=0&to=2026-01-01")
+        .text
+      #expect(stored == #"{"device":"a","values":{"v":[[1700000000000,1.0]]}}"#)
     }
   }
 

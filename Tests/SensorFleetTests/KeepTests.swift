@@ -48,6 +48,7 @@ struct KeepTests {
   func version() {
     #expect(FleetMachine.version(of: .keep(days: nil)) == 2)
     #expect(FleetMachine.version(of: .abandon(ServerID(1))) == 3)
+    #expect(FleetMachine.version(of: .nameDatabase("plant")) == 4)
     #expect(FleetMachine.version(of: .balance) == 1)
   }
 

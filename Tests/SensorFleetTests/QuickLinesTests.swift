@@ -50,7 +50,10 @@ struct QuickLinesTests {
     var times = TimestampReader()
     times.unit = [nil, nil, .s, .ms, .us, .ns].randomElement(using: &random)!
     let text = Self.text(&random)
-    let careful = ReadingBatch(LineProtocol.parse(text, now: Self.now, times))
+    var parsed: ParsedRows = LineProtocol.parse(text, now: Self.now, times)
+    var collisions: Collisions = Collisions()
+    collisions.reject(in: &parsed)
+    let careful = ReadingBatch(parsed)
     let quick = FastLineParser.parse(Array(text.utf8), now: Self.now, times)
     #expect(quick.rejected == careful.rejected)
     #expect(quick.leftOut == careful.leftOut)

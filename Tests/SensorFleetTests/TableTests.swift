@@ -125,7 +125,8 @@ struct TableTests {
       ])
     #expect(
       outcome.rejected == [
-        "row 5, t: the head names this column twice; skip leaves it out",
+        "row 5, t: the head names this column twice; rename the columns in this row to read "
+          + "both, or skip leaves them out",
         "row 6, time: a head with a column for the time is expected before this row",
       ])
   }
@@ -253,7 +254,7 @@ struct TableTests {
     arguments: [
       ("", "is empty"),
       ("a,b\n1,2\n", "no head with a column for the time"),
-      ("device,time,t,t\na,2026-11-21,1,2\n", "row 1, t: the head names this column twice; skip"),
+      ("device,time,t,t\na,2026-11-21,1,2\n", "row 1, t: the head names this column twice; rename"),
       (
         "device,device,time,t\na,b,2026-11-21,2\n",
         "row 1, device: the head names this column twice"
@@ -275,6 +276,15 @@ struct TableTests {
   func unclear(text: String, cause: String) {
     let rejection = Self.rejection(text)
     #expect(rejection.contains(cause), "\(rejection)")
+  }
+
+  @Test(
+    "A table without a head is told to get one, also if an option names a cell of a reading",
+    arguments: [[:], ["time-column": "2026.11.21 07:30"], ["time-column": "4"]])
+  func missingHead(options: [String: String]) {
+    let text: String = "0;2026.11.21 07:30;4;1,5\n1;2026.11.21 07:45;4;2,5\n"
+    let rejection: String = Self.rejection(text, options.merging(["device": "a"]) { $1 })
+    #expect(rejection.contains("add a first row with the names of the columns"), "\(rejection)")
   }
 
   @Test("Options give what a table does not have")

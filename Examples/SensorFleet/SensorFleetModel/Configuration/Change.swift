@@ -167,6 +167,11 @@ struct Change {
     self.configuration.retentionDays = days
   }
 
+  mutating func nameDatabase(_ database: String) throws(FleetRejection) {
+    if let own = self.configuration.database, own != database { throw .otherDatabase(own) }
+    self.configuration.database = database
+  }
+
   mutating func abandon(_ id: ServerID) throws(FleetRejection) {
     let lost = self.configuration.shards(lostWith: id)
     guard !lost.isEmpty else { throw .badParameters("no shard is lost with server \(id)") }

@@ -28,6 +28,10 @@ package enum FleetCommand: Hashable, Sendable {
   ///
   /// It needs version 3 of the state machine.
   case abandon(ServerID)
+  /// Makes this the one name under which InfluxDB's clients write, unless the fleet has another.
+  ///
+  /// It needs version 4 of the state machine.
+  case nameDatabase(String)
 
   /// The server that this command registers or reports as started; `nil` for other commands.
   package var startingServer: ServerID? {
@@ -71,6 +75,7 @@ extension FleetCommand: JSONWritable {
       self = .setParameters(try PlacementParameters(json: json["parameters"]))
     case "balance": self = .balance
     case "keep": self = .keep(days: try Self.days(in: json))
+    case "name_database": self = .nameDatabase(try json["database"].string())
     default: throw try json["command"].mismatch(expected: "a command of the fleet")
     }
   }
@@ -113,6 +118,8 @@ extension FleetCommand: JSONWritable {
         break
       case .keep(let days):
         writer.member("days", days)
+      case .nameDatabase(let database):
+        writer.member("database", database)
       }
     }
   }
@@ -131,6 +138,7 @@ extension FleetCommand: JSONWritable {
     case .balance: "balance"
     case .keep: "keep"
     case .abandon: "abandon"
+    case .nameDatabase: "name_database"
     }
   }
 }

@@ -17,6 +17,7 @@ extension FleetConfiguration: JSONWritable {
     self.changeCount = try json["change_count"].uint64()
     self.fingerprint = try json["fingerprint"].uint64()
     self.retentionDays = try json.optional("keep_days")?.int()
+    self.database = try json.optional("database")?.string()
     self.abandoned = try json.optional("abandoned")?.elements().map(EpochChange.init(json:)) ?? []
   }
 
@@ -31,6 +32,7 @@ extension FleetConfiguration: JSONWritable {
       writer.member("change_count", self.changeCount)
       writer.member("fingerprint", self.fingerprint)
       if let days = self.retentionDays { writer.member("keep_days", days) }
+      if let database = self.database { writer.member("database", database) }
       if !self.abandoned.isEmpty { writer.member("abandoned", self.abandoned) }
     }
   }

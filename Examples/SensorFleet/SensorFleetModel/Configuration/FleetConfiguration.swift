@@ -16,6 +16,8 @@ package struct FleetConfiguration: Equatable, Sendable {
   package internal(set) var parameters = PlacementParameters()
   /// For how many days readings are kept; `nil` for ever.
   package internal(set) var retentionDays: Int?
+  /// The database that InfluxDB's clients write to; `nil` until one of them has named it.
+  package internal(set) var database: String?
   /// The servers, sorted by number.
   package internal(set) var servers: [FleetServer] = []
   /// The shards, in order; empty until they are created.
@@ -101,6 +103,7 @@ package struct FleetConfiguration: Equatable, Sendable {
     case .balance: try change.balance()
     case .keep(let days): try change.keep(days: days)
     case .abandon(let id): try change.abandon(id)
+    case .nameDatabase(let database): try change.nameDatabase(database)
     }
     change.rebalance()
     self = change.finish()
@@ -117,8 +120,9 @@ package struct FleetConfiguration: Equatable, Sendable {
     digest = StableHash.of(digest, UInt64(self.parameters.replicas))
     digest = StableHash.of(digest, UInt64(self.parameters.shardsInMotion))
     digest = StableHash.of(digest, UInt64(self.parameters.loadPercent))
-    // Without it, servers of the first released version have the same digest.
-    guard let days = self.retentionDays else { return digest }
-    return StableHash.of(digest, UInt64(days))
+    // These count only if they are set, so that servers of older releases have the same digest.
+    if let days = self.retentionDays { digest = StableHash.of(digest, UInt64(days)) }
+    if let database = self.database { digest = StableHash.of(digest, StableHash.of(database)) }
+    return digest
   }
 }

@@ -32,6 +32,10 @@ package enum FleetRejection: Error, Hashable, Sendable {
   case cannotLeave(String)
   /// The server has left the fleet, so it is not registered again.
   case hasLeft(ServerID)
+  /// The fleet's database has this name, and not the one that was given.
+  case otherDatabase(String)
+  /// A member's release does not know the command.
+  case olderMember
   /// A rejection by another server, with its code and text.
   case remote(code: String, String)
 }
@@ -60,6 +64,10 @@ extension FleetRejection: CustomStringConvertible {
     case .cannotLeave(let reason): reason
     case .hasLeft(let id):
       "server \(id) has left the fleet: to rejoin, start it with an empty directory and --join"
+    case .otherDatabase(let name):
+      "a fleet has one database, and this one's is '\(name)': write to that, and add a tag that "
+        + "tells the sources apart"
+    case .olderMember: "a server is of an older release: upgrade it first"
     case .remote(_, let text): text
     }
   }
@@ -82,6 +90,8 @@ extension FleetRejection: CustomStringConvertible {
     case .notInService: "not_in_service"
     case .cannotLeave: "cannot_leave"
     case .hasLeft: "has_left"
+    case .otherDatabase: "other_database"
+    case .olderMember: "older_member"
     case .remote(let code, _): code
     }
   }

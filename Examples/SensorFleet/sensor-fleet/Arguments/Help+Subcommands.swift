@@ -11,7 +11,7 @@ extension Help {
         1    failure; standard error says why
         2    a given address, port, directory or file cannot be used
         3    query, devices, export: there is none of this name; ingest: rows were rejected,
-             or overwrote those of another series
+             or overwrote those of another series or time
         4    ingest: it is not known if all readings are stored; devices, export: incomplete
         64   the command line is not valid
         130  ended by Ctrl-C, 143 by SIGTERM (serve stops gracefully then, and exits with 0)

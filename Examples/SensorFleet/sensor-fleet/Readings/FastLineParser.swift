@@ -13,42 +13,61 @@ struct FastLineParser {
   private var fields = NameIndex()
   private var names: [Int] = []
   private var values: [(name: Int, value: Double)] = []
+  /// The values so far; `nil` while all times are whole milliseconds, which cannot collide.
+  private var collisions: Collisions?
+  /// Whether another time has come up, so that the text must be read again with ``collisions``.
+  private var needsCollisions: Bool = false
 
-  /// Parses all lines of a text in UTF-8.
+  /// Parses all lines of a text in UTF-8, and rejects those that have ``Collisions``.
   static func parse(
     _ text: [UInt8], now: Int64, _ times: TimestampReader, shardCount: Int = 1,
     isInflux: Bool = false
   ) -> ReadingBatch {
-    var lines = FastLineParser(ReadingBatch(shardCount: shardCount), now: now, times: times)
-    text.withUnsafeBytes { text in
-      var start = 0
-      var number = 0
-      while start <= text.count {
-        var end = start
-        while end < text.count, text[end] != UInt8(ascii: "\n") { end += 1 }
-        number += 1
-        let line = UnsafeRawBufferPointer(rebasing: text[start..<end])
-        if !line.isEmpty, !lines.takeQuickly(line, number) {
-          var rows = ParsedRows()
-          end = LineProtocol.take(
-            text, from: start, number, now: now, times, isInflux, into: &rows)
-          lines.take(rows, of: Array(line))
-          number += text[start..<end].count { $0 == UInt8(ascii: "\n") }
-        }
-        if lines.batch.isFull {
-          lines.batch.encode()
-          lines = FastLineParser(lines.batch, now: now, times: times)
-        }
-        start = end + 1
-      }
+    let empty: ReadingBatch = ReadingBatch(shardCount: shardCount)
+    var lines: FastLineParser = FastLineParser(empty, now: now, times: times, collisions: nil)
+    text.withUnsafeBytes { lines.takeAll($0, isInflux: isInflux) }
+    if lines.needsCollisions {
+      lines = FastLineParser(empty, now: now, times: times, collisions: Collisions())
+      text.withUnsafeBytes { lines.takeAll($0, isInflux: isInflux) }
     }
     return lines.batch
   }
 
-  private init(_ batch: ReadingBatch, now: Int64, times: TimestampReader) {
+  private init(_ batch: ReadingBatch, now: Int64, times: TimestampReader, collisions: Collisions?) {
     self.batch = batch
     self.now = now
     self.times = times
+    self.collisions = collisions
+  }
+
+  /// Takes the lines up to the end of the text, or until ``needsCollisions``.
+  private mutating func takeAll(_ text: UnsafeRawBufferPointer, isInflux: Bool) {
+    var start: Int = 0
+    var number: Int = 0
+    while start <= text.count {
+      var end: Int = start
+      while end < text.count, text[end] != UInt8(ascii: "\n") { end += 1 }
+      number += 1
+      let line: UnsafeRawBufferPointer = .init(rebasing: text[start..<end])
+      if !line.isEmpty, !self.takeQuickly(line, number) {
+        var rows: ParsedRows = ParsedRows()
+        end = LineProtocol.take(
+          text, from: start, number, now: self.now, self.times, isInflux, into: &rows)
+        if self.collisions == nil, rows.readings.contains(where: { $0.excess != 0 }) {
+          self.needsCollisions = true
+          return
+        }
+        self.collisions?.reject(in: &rows)
+        self.take(rows, of: Array(line))
+        number += text[start..<end].count { $0 == UInt8(ascii: "\n") }
+      }
+      if self.batch.isFull {
+        self.batch.encode()
+        self = FastLineParser(
+          self.batch, now: self.now, times: self.times, collisions: self.collisions)
+      }
+      start = end + 1
+    }
   }
 
   /// Takes a line that was parsed, and remembers its words.
@@ -96,14 +115,26 @@ struct FastLineParser {
       index += 1
     } while line[index - 1] == UInt8(ascii: ",")
     guard line[index - 1] == 0x20, self.values.count <= Reading.valuesMax,
-      let time = self.time(line, from: index), time >= 0, time <= self.now + Reading.futureMax
+      let time = self.time(line, from: index), time.milliseconds >= 0,
+      time.milliseconds <= self.now + Reading.futureMax,
+      self.admitsValues(of: self.devices[word], at: time)
     else { return false }
-    self.batch.take(number, device: self.devices[word], time: time, self.values)
+    self.batch.take(number, device: self.devices[word], time: time.milliseconds, self.values)
     return true
   }
 
+  /// Whether the values of the line are known to collide with none; they are noted then.
+  private mutating func admitsValues(of device: Int, at time: ReadingTime) -> Bool {
+    guard self.collisions != nil else { return time.excess == 0 }
+    let values: [Collisions.Value] = self.values.map {
+      (self.batch.table.names.hash(at: $0.name), $0.value)
+    }
+    let hash: UInt64 = self.batch.table.devices.hash(at: device)
+    return self.collisions?.take(values, of: hash, at: time) == nil
+  }
+
   /// Reads digits to the end of the line as a time.
-  private func time(_ line: UnsafeRawBufferPointer, from start: Int) -> Int64? {
+  private func time(_ line: UnsafeRawBufferPointer, from start: Int) -> ReadingTime? {
     guard (1...18).contains(line.count - start) || line.count - start == 19 && line[start] < 0x39
     else { return nil }
     var number: Int64 = 0
@@ -111,7 +142,7 @@ struct FastLineParser {
       guard (0x30...0x39).contains(byte) else { return nil }
       number = number * 10 + Int64(byte - 0x30)
     }
-    return self.times.milliseconds(number, digits: line.count - start)
+    return self.times.time(number, digits: line.count - start)
   }
 
   private static let powers: [Double] = [

@@ -42,14 +42,16 @@ struct LineProtocol {
       rows.take(number) { leftOut throws(FieldError) in
         let device = line.device()
         let values = line.values(&leftOut)
-        let (time, rest) = (line.word(upTo: " "), line.word(upTo: " "))
+        let (stamp, rest) = (line.word(upTo: " "), line.word(upTo: " "))
         if let fault = line.fault { throw fault }
         guard rest.isEmpty else {
           throw FieldError("line", "it has more than three parts: '\(rest)'")
         }
-        return try Reading(
-          device: device, time: time.isEmpty ? now : times.milliseconds(time, of: "time"),
-          values: values, now: now, valuesMax: isInflux ? Reading.fieldsMax : Reading.valuesMax)
+        let time: ReadingTime = stamp.isEmpty ? .arrival(now) : try times.time(stamp, of: "time")
+        let reading: Reading = try Reading(
+          device: device, time: time.milliseconds, values: values, now: now,
+          valuesMax: isInflux ? Reading.fieldsMax : Reading.valuesMax)
+        return (reading, time.excess)
       }
     }
     while !line.isAtEnd { line.index += 1 }

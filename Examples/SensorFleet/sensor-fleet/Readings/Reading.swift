@@ -122,8 +122,8 @@ struct RowError: Error, Equatable, Sendable, CustomStringConvertible {
 
 /// The rows of a request: valid readings and rejected rows.
 struct ParsedRows: Equatable, Sendable {
-  /// Readings with the number of their row, from 1 on.
-  var readings: [(row: Int, reading: Reading)] = []
+  /// Readings with the number of their row, from 1 on, and the ``ReadingTime/excess`` of their time.
+  var readings: [(row: Int, reading: Reading, excess: Int32?)] = []
   /// The rejected rows.
   var rejected: [RowError] = []
   /// Fields of valid readings that are no numbers.
@@ -145,7 +145,7 @@ struct ParsedRows: Equatable, Sendable {
   static func == (left: ParsedRows, right: ParsedRows) -> Bool {
     left.rejected == right.rejected && left.leftOut == right.leftOut
       && left.readings.elementsEqual(right.readings) {
-        $0.row == $1.row && $0.reading == $1.reading
+        $0.row == $1.row && $0.reading == $1.reading && $0.excess == $1.excess
       }
   }
 
@@ -153,11 +153,12 @@ struct ParsedRows: Equatable, Sendable {
   ///
   /// - Parameter body: Reads the row, and appends the fields that it leaves out.
   mutating func take(
-    _ row: Int, _ body: (inout [TextField]) throws(FieldError) -> Reading
+    _ row: Int, _ body: (inout [TextField]) throws(FieldError) -> (Reading, excess: Int32?)
   ) {
     var fields: [TextField] = []
     do throws(FieldError) {
-      self.readings.append((row, try body(&fields)))
+      let (reading, excess) = try body(&fields)
+      self.readings.append((row, reading, excess))
       self.leftOut += fields.map { TextField(row: row, field: $0.field, text: $0.text) }
     } catch {
       // A row with nothing but texts is rejected for the first of them.

@@ -68,6 +68,11 @@ extension FleetAPI {
         return fault == .tooLong ? Self.tooLong : .text("the body is not valid gzip\n", .badRequest)
       case .failure(let error): return .text("the body holds no readings: \(error)\n", .badRequest)
       case .success(let rows):
+        if !rows.parts.isEmpty, let database = InfluxRoute.database(of: request),
+          let rejection = await self.rejection(ofDatabase: database)
+        {
+          return rejection
+        }
         return Self.report(rows, await self.store(rows), isInflux: InfluxRoute(request) != nil)
       }
     } ?? Self.busy
@@ -116,7 +121,9 @@ extension FleetAPI {
     if !isInflux,
       request.headers.hasContentType("application/json") || start.map("[{".utf8.contains) == true
     {
+      var collisions: Collisions = Collisions()
       _ = try JSONReadings.parse(request.body, now: now, options) { parsed in
+        collisions.reject(in: &parsed)
         rows.take(parsed)
         parsed = ParsedRows()
         if rows.isFull { rows.encode() }

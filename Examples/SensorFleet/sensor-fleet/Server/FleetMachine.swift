@@ -5,7 +5,7 @@ import SensorFleetModel
 /// The log's state machine: the fleet's configuration, reported after every change.
 struct FleetMachine: StateMachine {
   static let mediaType = "application/json"
-  static let version = 3
+  static let version = 4
 
   var configuration = FleetConfiguration()
   private let notify: @Sendable (FleetConfiguration, UInt64) -> Void
@@ -22,6 +22,7 @@ struct FleetMachine: StateMachine {
 
   static func version(of command: FleetCommand) -> Int {
     switch command {
+    case .nameDatabase: 4
     case .abandon: 3
     case .keep: 2
     default: 1

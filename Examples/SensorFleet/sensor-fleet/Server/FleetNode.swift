@@ -109,6 +109,10 @@ final class FleetNode: Sendable {
     do throws(WriteError) {
       return try await self.node.write(command)
     } catch {
+      // The write that names a database goes on without that, so it must recognize this cause.
+      if case .nameDatabase = command, case .unsupportedVersion = error {
+        return self.receipt(.olderMember)
+      }
       throw LeaderError("\(error)")
     }
   }

@@ -3,8 +3,6 @@ import RaftHTTP
 import RaftJSON
 
 /// A route of InfluxDB's HTTP API, which has its own conventions for tokens and responses.
-///
-/// Names of databases, buckets and organizations are ignored: a fleet has one set of devices.
 enum InfluxRoute {
   case v1, v2
 
@@ -16,6 +14,23 @@ enum InfluxRoute {
     case "/api/v2/write", "/api/v3/write_lp": self = .v2
     default: return nil
     }
+  }
+
+  /// The database or bucket of a write; `nil` if it names none, or is not of these routes.
+  ///
+  /// A retention policy has points of its own in InfluxDB. Unless it is the default one, it is part
+  /// of the name, as in the bucket `plant/week`.
+  static func database(of request: HTTPRequest) -> String? {
+    guard let route = InfluxRoute(request) else { return nil }
+    var name: String =
+      switch route {
+      case .v1: "\(request.queryValue("db") ?? "")/\(request.queryValue("rp") ?? "")"
+      case .v2: request.queryValue("bucket") ?? ""
+      }
+    if let defaultPolicy = ["/", "/autogen"].first(where: name.hasSuffix) {
+      name.removeLast(defaultPolicy.count)
+    }
+    return name.isEmpty ? nil : name
   }
 
   /// Reads times in the request's precision, which is nanoseconds by default.

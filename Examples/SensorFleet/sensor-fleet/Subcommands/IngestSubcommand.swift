@@ -90,7 +90,7 @@ struct IngestSubcommand: Equatable, Sendable {
     _ result: String, _ file: any ReadingsFile, _ rejections: Rejections, _ end: Failure?
   ) -> Report {
     var report = Report(output: result + file.replacements.text)
-    if file.replacements.mergesSeries { report.code = .noMatch }
+    if file.replacements.mergesSeries || file.replacements.mergesTimes { report.code = .noMatch }
     let leftOut = file.leftOut
     if !leftOut.lines.isEmpty {
       report.output += "left out:\n" + leftOut.lines.map { "  \($0)\n" }.joined()

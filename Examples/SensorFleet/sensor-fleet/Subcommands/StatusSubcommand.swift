@@ -23,6 +23,9 @@ struct StatusSubcommand: Equatable, Sendable {
       if let days = fleet.retentionDays {
         output += "readings are kept \(KeepSubcommand.time(days))\n"
       }
+      if let database = fleet.database {
+        output += "InfluxDB's clients write to the database '\(database.printable)'\n"
+      }
       for loss in fleet.abandoned {
         output += "shard \(loss.assignment.shard) was \(loss.cause), at log \(loss.index)\n"
       }

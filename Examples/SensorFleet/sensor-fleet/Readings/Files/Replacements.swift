@@ -10,6 +10,8 @@ struct Replacements {
     let cells: [String]
     /// The indexes of the cells that are stored as values.
     let measured: [Int]
+    /// The ``ReadingTime/excess`` of its time.
+    let excess: Int32?
   }
 
   /// How many of the latest values are remembered at least.
@@ -18,9 +20,9 @@ struct Replacements {
   private static let sampleBytes = 8 << 20
 
   private let skipped: Set<String>
-  /// Hashes of the device, time and name of values, in two generations.
-  private var newer: Set<UInt64> = []
-  private var older: Set<UInt64> = []
+  /// The values by the hashes of their device, time and name, in two generations.
+  private var newer: [UInt64: Collisions.Occupant] = [:]
+  private var older: [UInt64: Collisions.Occupant] = [:]
   private var hasForgotten = false
   /// The first rows of the file by the hashes of their values, and the latest row.
   private var samples: [UInt64: Row] = [:]
@@ -32,6 +34,8 @@ struct Replacements {
   private(set) var count = 0
   /// Whether a different value was overwritten by a row that a column without values tells apart.
   private(set) var mergesSeries = false
+  /// Whether a different value was overwritten by a row of another time, or of none.
+  private(set) var mergesTimes: Bool = false
 
   init(skipping skipped: Set<String>) { self.skipped = skipped }
 
@@ -40,9 +44,18 @@ struct Replacements {
     let keys = reading.values.map { StableHash.of(time, StableHash.of($0.name)) }
     if self.newer.count >= Self.valuesMax {
       self.hasForgotten = !self.older.isEmpty
-      (self.older, self.newer) = (self.newer, [])
+      (self.older, self.newer) = (self.newer, [:])
     }
-    if let key = keys.filter({ !self.newer.insert($0).inserted || self.older.contains($0) }).first {
+    var replaced: UInt64?
+    for (key, value) in zip(keys, reading.values) {
+      let new: Collisions.Occupant = .init(value: value.value, excess: row.excess)
+      let old: Collisions.Occupant? = self.newer[key] ?? self.older[key]
+      self.newer[key] = old?.replaced(by: new) ?? new
+      guard let old else { continue }
+      replaced = replaced ?? key
+      if old.isLost(to: new) { self.mergesTimes = true }
+    }
+    if let key = replaced {
       self.count += 1
       self.compare(
         self.previous?.keys.contains(key) == true ? self.previous?.row : self.samples[key], row)
@@ -77,9 +90,16 @@ struct Replacements {
       self.hasForgotten ? "rows over \(Self.valuesMax) values apart were not compared\n" : ""
     guard self.count > 0 else { return limit }
     let hasDifference = self.examples.contains { !$0.difference.isEmpty }
+    let advice: String =
+      if self.mergesTimes {
+        "  times are stored in milliseconds: a series keeps one value in each\n"
+      } else if hasDifference {
+        "  --device-column or --name-column with such a column keeps both\n"
+      } else {
+        ""
+      }
     return "\(counted(self.count, "row")) replaced values of the same device, time and name:\n"
       + self.examples.map { "  \($0.rows)\($0.difference)\n" }.joined()
-      + (hasDifference ? "  --device-column or --name-column with such a column keeps both\n" : "")
-      + limit
+      + advice + limit
   }
 }

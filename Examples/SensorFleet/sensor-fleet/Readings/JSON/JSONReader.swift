@@ -73,7 +73,7 @@ final class JSONReader: ReadingsFile {
     case .member: self.leftOut.count(row: "beside the lists of readings")
     case .value(let bytes, let series):
       do throws(JSONError) {
-        let root = try JSONDocument(bytes).root
+        let root = try JSONDocument(NonFiniteNumbers.quoted(in: bytes)).root
         if let series {
           self.waiting = [JSONReading(root, in: series == "readings" ? nil : series)]
         } else {

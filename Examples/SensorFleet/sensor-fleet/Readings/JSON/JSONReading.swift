@@ -65,14 +65,16 @@ struct JSONReading {
     }
   }
 
-  /// The reading.
+  /// The reading, and the ``ReadingTime/excess`` of its time.
   ///
   /// - Throws: ``FieldError`` for the first member that is missing or wrong.
   func reading(
     now: Int64, _ options: ReadingOptions, _ leftOut: inout [ParsedRows.TextField]
-  ) throws(FieldError) -> Reading {
-    let found = try self.row(0, now: now, options, &leftOut).reading
-    return try Reading(device: found.device, time: found.time, values: found.values, now: now)
+  ) throws(FieldError) -> (Reading, excess: Int32?) {
+    let (found, row) = try self.row(0, now: now, options, &leftOut)
+    let reading: Reading = try Reading(
+      device: found.device, time: found.time, values: found.values, now: now)
+    return (reading, row.excess)
   }
 
   /// The object as the row of a table, and its reading, which is not checked yet.
@@ -95,9 +97,9 @@ struct JSONReading {
     let named = try columns.required(options.nameColumn)
     var free = members.indices.filter { !(devices + named + (times?.indices ?? [])).contains($0) }
     let hasValues = (try? self.node.member("values")?.kind) == .object
-    var time = now
+    var time: ReadingTime = .arrival(now)
     if let times, !members[times.indices[0]].node.isNull {
-      time = try times.milliseconds(cells, of: "time")
+      time = try times.time(cells, of: "time")
     } else if !hasValues || free.contains(where: { !members[$0].isValue }) {
       throw FieldError(
         "time",
@@ -129,8 +131,10 @@ struct JSONReading {
       }
     }
     return (
-      Reading(device: device, time: time, values: values),
-      .init(number: number, columns: members.map(\.name), cells: cells, measured: measured)
+      Reading(device: device, time: time.milliseconds, values: values),
+      .init(
+        number: number, columns: members.map(\.name), cells: cells, measured: measured,
+        excess: time.excess)
     )
   }
 
@@ -151,6 +155,10 @@ struct JSONReading {
     for node in locations.map({ members[$0].node })
     where node.kind != .string && Int128(Self.text(of: node)) == nil {
       throw FieldError("device", "it must be a text, or a number without a point")
+    }
+    // Tables in Python have this in place of a missing name.
+    guard !locations.contains(where: { Self.text(of: members[$0].node) == "NaN" }) else {
+      throw FieldError("device", "it is NaN, which names no device")
     }
     return locations
   }

@@ -25,6 +25,7 @@ enum JSONReadings {
     _ bytes: [UInt8], now: Int64, _ options: ReadingOptions = ReadingOptions(),
     entriesMax: Int = 3 << 19, drain: (inout ParsedRows) -> Void = { _ in }
   ) throws(JSONError) -> ParsedRows {
+    let bytes: [UInt8] = NonFiniteNumbers.quoted(in: bytes)
     var rows = ParsedRows()
     var row = 0
     do throws(JSONError) {

@@ -121,11 +121,22 @@ struct TableForm: Sendable {
       return Failure(.unusable, "\(path) is empty: a head is expected in its first row")
     }
     while rows.count < Self.rowsMax, try rows.next() != nil {}
+    // A title may look like a reading, so the row below it counts, too.
+    let beginsWithReadings: Bool = Self.separators.contains { separator in
+      let rows: [TableRow] = Self.rows(path, sample, isWhole: true, separator).filter {
+        !$0.isBlank
+      }
+      return !rows.isEmpty && rows.prefix(2).allSatisfy { TableHead.isReading($0.cells) }
+    }
+    let problem: String =
+      beginsWithReadings
+      ? "has no head, but begins with readings: add a first row with the names of the columns, and "
+        + "call the one with the time \"time\""
+      : "has no head with a column for the time, such as \"device,time,temperature\"; the option "
+        + "time-column names it"
     return Failure(
       .unusable,
-      "\(path) has no head with a column for the time, such as \"device,time,temperature\"; the "
-        + "option time-column names it. Its first row is: "
-        + first.cells.joined(separator: ",").prefix(100))
+      "\(path) \(problem). Its first row is: " + first.cells.joined(separator: ",").prefix(100))
   }
 
   /// Whether the bytes are UTF-8, but for a character that the end may have cut off.

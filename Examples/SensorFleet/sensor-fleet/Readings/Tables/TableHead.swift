@@ -31,6 +31,8 @@ struct TableHead: Equatable, Sendable {
     }
     let columns = cells.map { ColumnName($0) }
     guard let time = try TimeColumns(columns, options) else { return nil }
+    // An option may name a cell of a reading, which must not be lost as the head.
+    if columns[time.indices[0]].text.first?.isNumber == true, Self.isReading(cells) { return nil }
     self.cells = cells
     self.time = time
     let isSkipped = columns.map { column in
@@ -40,7 +42,10 @@ struct TableHead: Equatable, Sendable {
     var names: Set<String> = []
     for (column, isSkipped) in zip(columns, isSkipped) where !isSkipped {
       guard names.insert(column.text).inserted else {
-        throw FieldError(column.text, "the head names this column twice; skip leaves it out")
+        throw FieldError(
+          column.text,
+          "the head names this column twice; rename the columns in this row to read both, or "
+            + "skip leaves them out")
       }
     }
     let isInflux = columns.contains { $0.text == "_time" }
@@ -81,6 +86,22 @@ struct TableHead: Equatable, Sendable {
     }
     guard !self.values.isEmpty else {
       throw FieldError("values", "no column is left for them")
+    }
+  }
+
+  /// Whether a row has a time and a number, as a reading does.
+  static func isReading(_ cells: [String]) -> Bool {
+    let readers: [TimestampReader] = TimestampReader.DateOrder.allCases.map { order in
+      var reader: TimestampReader = TimestampReader()
+      reader.order = order
+      return reader
+    }
+    let time: Int? = cells.firstIndex { cell in
+      readers.contains { (try? $0.time(cell, of: "")) != nil }
+    }
+    guard let time else { return false }
+    return cells.indices.contains { index in
+      index != time && Double(cells[index].withPlainSigns.replacing(",", with: ".")) != nil
     }
   }
 

@@ -97,7 +97,7 @@ final class TableReader: ReadingsFile {
       // A unit of times may have digits, as `ISO 8601` has.
       let isUnit =
         isBelowHead && row.cells[self.head.time.indices[0]].first?.isLetter == true
-        && (try? self.head.time.milliseconds(row.cells, of: "")) == nil
+        && (try? self.head.time.time(row.cells, of: "")) == nil
       if !isUnit {
         self.hasReadings = true
         return true
@@ -168,7 +168,7 @@ final class TableReader: ReadingsFile {
       self.leftOut.count(row: "with a number in a column without a name, which is not stored")
     }
     let quantity = text(at: self.head.quantity)
-    let time = try self.head.time.milliseconds(
+    let time: ReadingTime = try self.head.time.time(
       cells, of: self.head.cells[self.head.time.indices[0]])
     var values: [Reading.Value] = []
     var measured: [Int] = []
@@ -191,10 +191,13 @@ final class TableReader: ReadingsFile {
       self.leftOut.count(row: "without a value")
       return []
     }
-    let reading = try Reading(device: device, time: time, values: values, now: now, valuesMax: .max)
+    let reading = try Reading(
+      device: device, time: time.milliseconds, values: values, now: now, valuesMax: .max)
     self.replacements.take(
       reading,
-      from: .init(number: row.number, columns: self.head.cells, cells: cells, measured: measured))
+      from: .init(
+        number: row.number, columns: self.head.cells, cells: cells, measured: measured,
+        excess: time.excess))
     return reading.parts
   }
 

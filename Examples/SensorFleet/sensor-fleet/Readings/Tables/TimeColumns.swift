@@ -4,6 +4,8 @@ struct TimeColumns: Equatable, Sendable {
   let indices: [Int]
   /// How their cells are understood; the head may say more than the options.
   private(set) var times: TimestampReader
+  /// The columns that may say in which zone the time of a row is.
+  private var zones: [ZoneColumn] = []
 
   /// Finds the columns; `nil` if the row has none, and so is no head.
   ///
@@ -42,6 +44,7 @@ struct TimeColumns: Equatable, Sendable {
       }
     }
     for index in self.indices { try self.regard(columns[index]) }
+    self.zones = ZoneColumn.all(in: columns, beside: self.indices, options)
   }
 
   /// Takes the unit or the zone from the name of a column, unless an option says it.
@@ -55,17 +58,28 @@ struct TimeColumns: Equatable, Sendable {
     self.times.zone = zone
   }
 
-  /// The time of a row, in milliseconds since 1970.
-  func milliseconds(_ cells: [String], of field: String) throws(FieldError) -> Int64 {
+  /// The time of a row.
+  ///
+  /// - Throws: ``FieldError`` if it has none, or states another zone than its time was read in.
+  func time(_ cells: [String], of field: String) throws(FieldError) -> ReadingTime {
+    let time: ReadingTime = try self.writtenTime(cells, of: field)
+    guard let offset = time.assumedOffset else { return time }
+    for zone in self.zones where zone.index < cells.count {
+      try zone.check(cells[zone.index], agreesWith: offset, of: self.times.zone)
+    }
+    return time
+  }
+
+  private func writtenTime(_ cells: [String], of field: String) throws(FieldError) -> ReadingTime {
     guard self.indices.count > 1 else {
-      return try self.times.milliseconds(cells[self.indices[0]], of: field)
+      return try self.times.time(cells[self.indices[0]], of: field)
     }
     let parts = self.indices.compactMap { UInt16(cells[$0].withPlainSigns) }
     if parts.count >= 3, parts.count == self.indices.count {
       let two = (parts + [0, 0, 0]).map { $0 < 10 ? "0\($0)" : "\($0)" }
       var times = self.times
       times.order = times.order ?? .ymd
-      return try times.milliseconds(
+      return try times.time(
         two[..<3].joined(separator: "-") + " " + two[3..<6].joined(separator: ":"), of: field)
     }
     var date = cells[self.indices[0]].withPlainSigns
@@ -73,7 +87,7 @@ struct TimeColumns: Equatable, Sendable {
     if let days = Double(date), date.utf8.count < 8 {
       // The date is a number of days, and the time can be a part of one.
       if let part = Double(clock) {
-        return try self.times.milliseconds(part < 1 ? "\(days + part)" : clock, of: field)
+        return try self.times.time(part < 1 ? "\(days + part)" : clock, of: field)
       }
       var times = self.times
       times.zone = nil
@@ -81,10 +95,10 @@ struct TimeColumns: Equatable, Sendable {
     }
     let text = "\(date) \(clock)"
     do throws(FieldError) {
-      return try self.times.milliseconds(text, of: field)
+      return try self.times.time(text, of: field)
     } catch {
       // The last column may have the date, too.
-      guard let time = try? self.times.milliseconds(clock, of: field) else { throw error }
+      guard let time = try? self.times.time(clock, of: field) else { throw error }
       return time
     }
   }

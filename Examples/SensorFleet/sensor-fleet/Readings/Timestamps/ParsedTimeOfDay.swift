@@ -2,8 +2,8 @@
 struct ParsedTimeOfDay {
   /// Since midnight.
   private(set) var seconds = 0
-  /// The part of a second; 1000 if it was rounded up.
-  private(set) var milliseconds = 0
+  /// The part of a second.
+  private(set) var milliseconds: Double = 0
 
   /// Midnight.
   init() {}
@@ -26,12 +26,12 @@ struct ParsedTimeOfDay {
     if parts.count == 3, cursor.take(".,") != nil {
       guard let fraction = cursor.digits() else { throw .unknown }
       let scale = (0..<fraction.count).reduce(1.0) { scale, _ in scale * 10 }
-      self.milliseconds = Int((Double(fraction.value) / scale * 1000).rounded())
+      self.milliseconds = Double(fraction.value) / scale * 1000
     }
     parts[0] = try Self.hour(parts[0], &cursor)
     parts += Array(repeating: 0, count: 3 - parts.count)
     // A day may end with 24:00, or with a leap second.
-    let isEnd = parts == [24, 0, 0] && self.milliseconds == 0 || parts[1...] == [59, 60]
+    let isEnd = parts == [24, 0, 0] && self.milliseconds < 0.5 || parts[1...] == [59, 60]
     guard parts[0] < 24 || isEnd, parts[0] <= 24, parts[1] < 60, parts[2] < 60 || isEnd else {
       throw .noTime
     }

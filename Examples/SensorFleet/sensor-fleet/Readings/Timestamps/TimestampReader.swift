@@ -44,11 +44,18 @@ struct TimestampReader: Equatable, Sendable {
   ///
   /// - Throws: ``FieldError`` for this field if the text is no time, or has several meanings.
   func milliseconds(_ text: String, of field: String) throws(FieldError) -> Int64 {
+    try self.time(text, of: field).milliseconds
+  }
+
+  /// The time, with what the milliseconds do not show.
+  ///
+  /// - Throws: ``FieldError`` for this field if the text is no time, or has several meanings.
+  func time(_ text: String, of field: String) throws(FieldError) -> ReadingTime {
     let plain = text.withPlainSigns
     do throws(Fault) {
       let time =
         if let number = try self.number(plain) { number } else { try self.written(plain) }
-      guard time >= self.expiry else { throw .expired }
+      guard time.milliseconds >= self.expiry else { throw .expired }
       return time
     } catch {
       throw FieldError(field, "'\(text)' \(error.problem)")
@@ -58,7 +65,7 @@ struct TimestampReader: Equatable, Sendable {
   // MARK: Numbers
 
   /// Reads a plain number; `nil` if the text is none.
-  private func number(_ text: String) throws(Fault) -> Int64? {
+  private func number(_ text: String) throws(Fault) -> ReadingTime? {
     var isWhole = true
     for byte in text.utf8 where !(48...57).contains(byte) {
       // Dates are common, and have such characters.
@@ -73,15 +80,16 @@ struct TimestampReader: Equatable, Sendable {
   }
 
   /// The time of a plain number with so many digits; `nil` if only its text can decide.
-  func milliseconds(_ number: Int64, digits: Int) -> Int64? {
+  func time(_ number: Int64, digits: Int) -> ReadingTime? {
     let isEpoch =
       digits == 10 ? number < 1_970_000_000 : digits == 13 || digits == 16 || digits > 17
     guard self.unit != nil || isEpoch else { return nil }
-    return (try? self.time(of: number, fraction: 0)).flatMap { $0 < self.expiry ? nil : $0 }
+    guard let time = try? self.time(of: number, fraction: 0) else { return nil }
+    return time.milliseconds < self.expiry ? nil : time
   }
 
   /// Reads a number with a fraction; `nil` if the text is none.
-  private func fractional(_ text: String) throws(Fault) -> Int64? {
+  private func fractional(_ text: String) throws(Fault) -> ReadingTime? {
     let parts = text.split(maxSplits: 1, omittingEmptySubsequences: false) { ".,".contains($0) }
     let isPlain = parts.allSatisfy { part in
       !part.isEmpty && part.utf8.allSatisfy { (48...57).contains($0) }
@@ -97,13 +105,13 @@ struct TimestampReader: Equatable, Sendable {
     }
     if self.unit == nil, let date = try self.digitsOfDate(String(parts[0])) {
       guard fraction == 0 || parts[0].count == 14 else { throw .unknown }
-      return date + Int64((fraction * 1000).rounded())
+      return date.adding(fraction * 1000)
     }
     return try self.time(of: whole, fraction: fraction)
   }
 
   /// The time that is this number of units after 1970, or after the first day of spreadsheets.
-  private func time(of whole: Int64, fraction: Double) throws(Fault) -> Int64 {
+  private func time(of whole: Int64, fraction: Double) throws(Fault) -> ReadingTime {
     var unit = self.unit
     if unit == nil { unit = try self.likelyUnit(of: whole) }
     switch unit ?? .ms {
@@ -111,15 +119,24 @@ struct TimestampReader: Equatable, Sendable {
       guard whole < (1 << 40) / self.secondsInUnit else {
         throw Fault(problem: "is too large for seconds")
       }
-      return (whole * 1000 + Int64((fraction * 1000).rounded())) * self.secondsInUnit
-    case .ms: return whole
-    case .us: return whole / 1000 + (whole % 1000 + 500) / 1000
-    case .ns: return whole / 1_000_000 + (whole % 1_000_000 + 500_000) / 1_000_000
+      let unit: Int64 = 1000 * self.secondsInUnit
+      return ReadingTime(milliseconds: whole * unit).adding(fraction * Double(unit))
+    case .ms: return ReadingTime(milliseconds: whole, excess: Int32(fraction * 1_000_000))
+    case .us:
+      return ReadingTime(milliseconds: whole / 1000)
+        .adding((Double(whole % 1000) + fraction) / 1000)
+    case .ns:
+      return ReadingTime(milliseconds: whole / 1_000_000)
+        .adding(Double(whole % 1_000_000) / 1_000_000)
     case .excel:
       guard whole < 3_000_000 else { throw Fault(problem: "is too large for days") }
       // Day 25,569 is the first one of 1970.
-      let local = (whole - 25_569) * 86_400_000 + Int64((fraction * 86_400_000).rounded())
-      return Int64(try self.time(of: Int(local / 1000))) * 1000 + local % 1000
+      let midnight: ReadingTime = ReadingTime(milliseconds: (whole - 25_569) * 86_400_000)
+      var time: ReadingTime = midnight.adding(fraction * 86_400_000)
+      let offset: Int = try self.offset(at: Int(time.milliseconds / 1000))
+      time.milliseconds -= Int64(offset) * 1000
+      time.assumedOffset = offset
+      return time
     }
   }
 
@@ -138,10 +155,10 @@ struct TimestampReader: Equatable, Sendable {
   }
 
   /// Reads a date and time without separators, such as `202611210730`; `nil` for other numbers.
-  private func digitsOfDate(_ text: String) throws(Fault) -> Int64? {
+  private func digitsOfDate(_ text: String) throws(Fault) -> ReadingTime? {
     let count = text.utf8.count
     guard [8, 10, 12, 14, 15, 17].contains(count) else { return nil }
-    func time(_ order: DateOrder, yearDigits: Int) -> Int64? {
+    func time(_ order: DateOrder, yearDigits: Int) -> ReadingTime? {
       var rest = text[...]
       func take(_ digits: Int) -> Substring {
         defer { rest = rest.dropFirst(digits) }
@@ -154,7 +171,7 @@ struct TimestampReader: Equatable, Sendable {
       var reader = self
       reader.order = order
       let time = try? reader.written("\(date.joined(separator: "-"))T\(clock)")
-      return time.flatMap { $0 < 4_102_444_800_000 ? $0 : nil }
+      return time.flatMap { $0.milliseconds < 4_102_444_800_000 ? $0 : nil }
     }
     // Ten digits are the seconds of our time, so only a year from 1970 on makes them a date.
     let isShort = count == 12 || count == 15
@@ -183,7 +200,7 @@ struct TimestampReader: Equatable, Sendable {
 
   // MARK: Dates and times
 
-  private func written(_ text: String) throws(Fault) -> Int64 {
+  private func written(_ text: String) throws(Fault) -> ReadingTime {
     var cursor = TextCursor(text)
     var date = try ParsedDate(&cursor, self.order)
     cursor.skip(" ,_")
@@ -200,13 +217,14 @@ struct TimestampReader: Equatable, Sendable {
     guard let day = CalendarDay(year, date.month, date.day) else { throw .noDay }
     guard year >= 1970 else { throw Fault(problem: "lies before 1970") }
     let local = day.number * 86_400 + clock.seconds
-    let time: Int
-    if let offset { time = local - offset } else { time = try self.time(of: local) }
-    return Int64(time) * 1000 + Int64(clock.milliseconds)
+    let assumed: Int? = offset == nil ? try self.offset(at: local) : nil
+    let seconds: Int = local - (offset ?? assumed ?? 0)
+    return ReadingTime(milliseconds: Int64(seconds) * 1000, assumedOffset: assumed)
+      .adding(clock.milliseconds)
   }
 
-  /// Converts a local time to UTC, both in seconds since 1970.
-  private func time(of local: Int) throws(Fault) -> Int {
+  /// The seconds by which the zone is ahead of UTC at a local time, in seconds since 1970.
+  private func offset(at local: Int) throws(Fault) -> Int {
     let times = (self.zone ?? .utc).times(of: local)
     guard times.count == 1 else {
       throw Fault(
@@ -215,7 +233,7 @@ struct TimestampReader: Equatable, Sendable {
           : "is an hour that clocks showed twice on that day: only an offset such as +01:00 tells "
             + "which is meant")
     }
-    return times[0]
+    return local - times[0]
   }
 
   /// Reads a distance to UTC in seconds: `Z`, `UTC`, `+01:00`, `-0500`, `+1`, `GMT+1`.

@@ -68,6 +68,15 @@ struct NameIndex {
     return self.text.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[start..<end])) }
   }
 
+  /// The hash of a name.
+  static func hash(of name: String) -> UInt64 {
+    var name: String = name
+    return name.withUTF8 { ContentHash.of(UnsafeRawBufferPointer($0)) }
+  }
+
+  /// The hash of the name with this number.
+  func hash(at index: Int) -> UInt64 { self.hashes[index] }
+
   /// A name as text.
   subscript(index: Int) -> String {
     self.withBytes(of: index) { String(decoding: $0, as: UTF8.self) }
