@@ -15,6 +15,7 @@ let package = Package(
     .executableTarget(
       name: "notes",
       dependencies: [
+        .product(name: "RaftHTTP", package: "swift-raft"),
         .product(name: "RaftService", package: "swift-raft"),
         .product(name: "Hummingbird", package: "hummingbird"),
       ])

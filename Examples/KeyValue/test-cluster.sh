@@ -3,6 +3,8 @@
 # from a snapshot, and all are killed at once. No acknowledged write may be lost.
 # Usage: test-cluster.sh PROGRAM
 set -euo pipefail
+# On loopback, the API needs no token.
+unset API_TOKEN
 program=$(realpath "$1")
 data=$(mktemp -d)
 pids=()

@@ -4,8 +4,15 @@ import NIOCore
 import RaftService
 
 /// The routes of each server.
-func makeRouter(for server: RaftServer<Notebook>) -> Router<NotesContext> {
+func makeRouter(for server: RaftServer<Notebook>, behind tokenCheck: TokenCheck) -> Router<
+  NotesContext
+> {
   let router = Router(context: NotesContext.self, options: .autoGenerateHeadEndpoints)
+  router.get("livez") { _, _ in response(to: server.liveness) }
+  router.get("readyz") { _, _ in await response(to: server.readiness) }
+  router.get("metrics") { _, _ in await server.prometheusText }
+  // A middleware applies to the routes that follow it, so the probes and the metrics need no token.
+  router.add(middleware: tokenCheck)
   router.add(middleware: ClusterErrors())
   router.get("notes/{name}") { _, context in
     let name = try context.noteName()
@@ -25,9 +32,6 @@ func makeRouter(for server: RaftServer<Notebook>) -> Router<NotesContext> {
   router.get("events") { request, context in
     try await streamEvents(of: server, for: request, context: context)
   }
-  router.get("livez") { _, _ in response(to: server.liveness) }
-  router.get("readyz") { _, _ in await response(to: server.readiness) }
-  router.get("metrics") { _, _ in await server.prometheusText }
   return router
 }
 

@@ -8,11 +8,12 @@ struct API: Sendable {
   /// This node, as the first member of a new cluster.
   let member: Member
 
+  /// Opens the port; beyond loopback, that needs a token for the clients in `API_TOKEN`.
   func listen(at address: String, on loop: EventLoop) async throws -> HTTPServer {
+    let address = try SocketAddress(parsing: address)
     var configuration = HTTPServer.Configuration(handlerTimeout: nil)
-    configuration.browserGuard = HTTPServer.BrowserGuard()
-    return try await HTTPServer.bind(to: SocketAddress(parsing: address), on: loop, configuration) {
-      request in
+    try configuration.requireToken(at: address)
+    return try await HTTPServer.bind(to: address, on: loop, configuration) { request in
       do {
         return try await self.respond(to: request)
       } catch {

@@ -34,6 +34,8 @@ enum Main {
   }
 
   static func run(_ settings: ServerEnvironment, api: SocketAddress) async throws {
+    var http = HTTPServer.Configuration(handlerTimeout: nil)
+    try http.requireToken(at: api)
     let host = try await RaftHost(
       id: settings.id, at: settings.address, in: settings.directory, peers: settings.peers
     ) {
@@ -55,9 +57,7 @@ enum Main {
       }
     }
     if let probes = settings.probeAddress { try await host.serveProbesAndMetrics(at: probes) }
-    try await host.runUntilTerminated {
-      var http = HTTPServer.Configuration(handlerTimeout: nil)
-      http.browserGuard = HTTPServer.BrowserGuard()
+    try await host.runUntilTerminated { [http] in
       try await HTTPServer.bind(to: api, on: EventLoop.start(named: "http"), http) {
         await Self.respond(to: $0, host)
       }.serveUntilCancelled()
