@@ -8,9 +8,11 @@ let package = Package(
   platforms: [.macOS(.v15)],
   dependencies: [.package(name: "swift-raft", path: "../..", traits: ["SQLite", "TLS"])],
   targets: [
+    .systemLibrary(name: "CWebhooksCurl", providers: [.apt(["libcurl4-openssl-dev"])]),
     .executableTarget(
       name: "webhooks",
       dependencies: [
+        "CWebhooksCurl",
         .product(name: "RaftHTTP", package: "swift-raft"),
         .product(name: "RaftSQLite", package: "swift-raft"),
       ]),

@@ -36,13 +36,19 @@ struct API {
     if let rejection = self.allowed.rejection(of: receiver) {
       return .text("\(rejection)\n", .forbidden)
     }
+    let order: String? = request.queryValue("order")
+    guard order == nil || order == "any" else {
+      return .text("`order` must be `any`, or be left out\n", .badRequest)
+    }
     let isAddress: Bool = (try? SocketAddress(parsing: target)) != nil
     let outgoing = Webhooks.Request(
-      url: receiver.url.absoluteString, body: request.body,
+      url: receiver.url, body: request.body,
       contentType: request.headers["content-type"],
       contentEncoding: request.headers["content-encoding"])
     // Version 1 has named the queue by the client's spelling, and a new message must stay behind those in it.
-    let send = Send(receiver: isAddress ? target : "\(receiver.address)", request: outgoing)
+    let ordered: String = isAddress ? target : "\(receiver.address)"
+    let queue: String = order == nil ? ordered : "\(receiver.address)\(Send.unorderedSuffix)"
+    let send = Send(receiver: queue, request: outgoing)
     let key: String? = request.headers["idempotency-key"]
     do {
       return try await .text("\(self.server.write(send, key: key))\n")

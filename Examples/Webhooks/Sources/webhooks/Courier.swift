@@ -9,15 +9,12 @@ struct Courier {
 
   var allowed: AllowedReceivers
   var timeoutSeconds: Double = 10
-  #if os(Linux)
-  /// The running program, even after an update has replaced its file.
-  var program = URL(filePath: "/proc/self/exe")
-  #else
-  var program = Bundle.main.executableURL ?? URL(filePath: CommandLine.arguments[0])
-  #endif
+  let sender = Sender()
 
   /// Makes one attempt; any error leads to another, unless it says otherwise.
-  func deliver(_ message: Webhooks.Effect, as id: String) async throws {
+  ///
+  /// It blocks its thread, as the handler of `performEffects` may.
+  func deliver(_ message: Webhooks.Effect, as id: String) throws {
     guard let receiver = Receiver(message.request?.url ?? message.receiver) else {
       throw EffectFailure.giveUp("the receiver is not valid")
     }
@@ -26,20 +23,22 @@ struct Courier {
     var headers: [String: String] = ["Idempotency-Key": id, "User-Agent": "webhooks"]
     headers["Content-Type"] = message.request?.contentType
     headers["Content-Encoding"] = message.request?.contentEncoding
-    let body = Data(message.request?.body ?? Array(message.body.utf8))
-    let post = Post(
-      url: receiver.url, headers: headers, body: body, timeoutSeconds: self.timeoutSeconds)
-    switch try await post.send(by: self.program) {
-    case .failure(let reason): throw WebhookError(reason)
-    case .response(200..<300, _): return
-    case .response(let status, let retryAfter):
-      let reason: String = status < 600 ? "\(HTTPStatus(status))" : "\(status)"
-      if status == 410 { throw EffectFailure.giveUp(reason) }
-      guard let pause = retryAfter.flatMap({ Self.pause(retryAfter: $0, now: .now) }) else {
-        throw WebhookError(reason)
-      }
-      throw EffectFailure.retry(afterAtLeast: pause, reason)
+    // libcurl sends values as they are, so a line end in one would begin another field.
+    guard !headers.values.joined().utf8.contains(where: "\r\n\0".utf8.contains) else {
+      throw EffectFailure.giveUp("a header field is not valid")
     }
+    let post = Post(
+      receiver: receiver, headers: headers, body: message.request?.body ?? Array(message.body.utf8),
+      timeoutSeconds: self.timeoutSeconds)
+    let response: Post.Response = try self.sender.send(post)
+    let status: Int = response.status
+    if (200..<300).contains(status) { return }
+    let reason: String = status < 600 ? "\(HTTPStatus(status))" : "\(status)"
+    if status == 410 { throw EffectFailure.giveUp(reason) }
+    guard let pause = response.retryAfter.flatMap({ Self.pause(retryAfter: $0, now: .now) }) else {
+      throw WebhookError(reason)
+    }
+    throw EffectFailure.retry(afterAtLeast: pause, reason)
   }
 
   /// Reads a number of seconds, or a date in one of the three formats of HTTP; `nil` if it is neither.

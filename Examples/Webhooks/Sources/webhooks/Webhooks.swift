@@ -34,9 +34,14 @@ enum Webhooks: SQLiteApplication {
   ]
 }
 
-/// Sends a message to a receiver after its earlier ones; returns its ID.
+/// Puts a message into a queue of its receiver; returns its ID.
 struct Send: SQLiteOperation {
-  /// The `HOST:PORT`, which names the queue; a whole URL could bring a secret into the log.
+  /// Ends the name of a receiver's second queue, whose messages do not wait for each other.
+  static let unorderedSuffix: String = "/unordered"
+
+  /// The name of the queue: `HOST:PORT`, perhaps with that suffix.
+  ///
+  /// A whole URL could bring a secret into the log.
   var receiver: String
   /// The text of a message without a `request`.
   var body: String = ""
@@ -47,12 +52,13 @@ struct Send: SQLiteOperation {
   func apply(to database: SQLiteDatabase, in step: Step<Webhooks>) throws -> Int64 {
     let id = try database.execute("INSERT INTO messages (receiver) VALUES (\(self.receiver))")
       .lastInsertedRowID
+    let concurrency: Int = self.receiver.hasSuffix(Self.unorderedSuffix) ? 48 : 1
     // These attempts last about a day.
     let retries = EffectRetries(
       attempts: 32, pauseMax: .seconds(3600), keepsGivenUp: step.context.version >= 2)
     step.perform(
       Webhooks.Effect(receiver: self.receiver, body: self.body, request: self.request),
-      name: "\(id)", queue: EffectQueue(self.receiver, concurrency: 1, capacity: 10_000),
+      name: "\(id)", queue: EffectQueue(self.receiver, concurrency: concurrency, capacity: 10_000),
       retries: retries, then: Finish(id: id))
     return id
   }

@@ -6,20 +6,42 @@ import Testing
 
 @testable import webhooks
 
-/// A receiver on loopback, and a courier whose timeout never ends within a test.
+/// Runs each job on a thread of its own, so that an attempt may block as it may in the handler of a server.
+private final class Threads: TaskExecutor {
+  static let shared = Threads()
+
+  func enqueue(_ job: consuming ExecutorJob) {
+    let job = UnownedJob(job)
+    Thread.detachNewThread { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+  }
+}
+
+extension Courier {
+  /// Makes an attempt outside the cooperative pool, which the receivers of the tests need.
+  fileprivate func attempt(_ message: Webhooks.Effect, as id: String = "7") async throws {
+    try await withTaskExecutorPreference(Threads.shared) { try self.deliver(message, as: id) }
+  }
+}
+
+/// Receivers on loopback, and a courier that may send to them, and whose timeout never ends within a test.
 private final class Route: Sendable {
   let requests = Mutex<[HTTPRequest]>([])
   let loop: EventLoop
-  let courier: Courier
+  private let state: Mutex<(courier: Courier, addresses: [String])>
+
+  var courier: Courier { self.state.withLock { $0.courier } }
 
   init() throws {
-    let bundle: URL = Bundle(for: Route.self).bundleURL
-    let products: URL =
-      bundle.pathExtension == "xctest" ? bundle.deletingLastPathComponent() : bundle
     self.loop = try EventLoop.start(named: "test")
-    self.courier = Courier(
-      allowed: try AllowedReceivers(nil), timeoutSeconds: 3600,
-      program: products.appending(path: "webhooks"))
+    self.state = Mutex((Courier(allowed: try AllowedReceivers([]), timeoutSeconds: 3600), []))
+  }
+
+  private func allow(_ address: SocketAddress) throws -> String {
+    try self.state.withLock { state in
+      state.addresses.append("\(address)")
+      state.courier.allowed = try AllowedReceivers(state.addresses)
+    }
+    return "\(address)"
   }
 
   /// Records requests, and responds with the status in their body, or else 200.
@@ -29,7 +51,7 @@ private final class Route: Sendable {
       self.requests.withLock { $0.append(request) }
       return HTTPResponse(HTTPStatus(Int(request.text) ?? 200), headers: headers)
     }
-    return "\(server.address)"
+    return try self.allow(server.address)
   }
 
   /// Calls the body for each connection, once the header of a request has arrived.
@@ -47,11 +69,11 @@ private final class Route: Sendable {
         await connection.finishWriting()
       }
     }
-    return "\(listener.address)"
+    return try self.allow(listener.address)
   }
 
   func deliver(_ body: String = "", to address: String) async throws {
-    try await self.courier.deliver(Webhooks.Effect(receiver: address, body: body), as: "7")
+    try await self.courier.attempt(Webhooks.Effect(receiver: address, body: body), as: "7")
   }
 }
 
@@ -63,19 +85,53 @@ struct DeliveryTests {
     self.route = try Route()
   }
 
-  @Test(arguments: [0, 256, 70_000], ["text/plain; charset=iso-8859-1", nil])
+  @Test(arguments: [0, 256, 70_000, 1 << 20], ["text/plain; charset=iso-8859-1", nil])
   func bytesAndTheirTypeArriveUnchanged(count: Int, type: String?) async throws {
     let address: String = try await self.route.listen()
     let body: [UInt8] = (0..<count).map { UInt8(truncatingIfNeeded: $0) }
     let request = Webhooks.Request(
-      url: "http://\(address)/a%2Fb?c=%26", body: body, contentType: type, contentEncoding: "gzip")
-    try await self.route.courier.deliver(.init(receiver: address, request: request), as: "7")
+      url: "http://\(address)/a%2Fb/../?c=%26&d[]=|", body: body, contentType: type,
+      contentEncoding: "gzip")
+    try await self.route.courier.attempt(.init(receiver: address, request: request), as: "7")
     let arrived: HTTPRequest = try #require(self.route.requests.withLock { $0.first })
-    #expect(arrived.method == .post && arrived.target == "/a%2Fb?c=%26")
+    #expect(arrived.method == .post && arrived.target == "/a%2Fb/../?c=%26&d[]=|")
     #expect(arrived.body.elementsEqual(body))
     #expect(arrived.headers["content-type"] == type)
     #expect(arrived.headers["content-encoding"] == "gzip")
     #expect(arrived.headers["idempotency-key"] == "7")
+  }
+
+  @Test func aConnectionIsReusedAndKeepsNothingOfEarlierRequests() async throws {
+    let addresses: [String] = [try await self.route.listen(), try await self.route.listen()]
+    for address in addresses {
+      let request = Webhooks.Request(url: "http://\(address)/a", body: [1], contentType: "a/b")
+      try await self.route.courier.attempt(.init(receiver: address, request: request))
+    }
+    for address in addresses { try await self.route.deliver(to: address) }
+    let requests: [HTTPRequest] = self.route.requests.withLock { $0 }
+    #expect(requests.map(\.peer) == [0, 1, 0, 1].map { requests[$0].peer })
+    #expect(requests.map(\.target) == ["/a", "/a", "/", "/"])
+    #expect(requests[2].peer != nil && requests[2].headers["content-type"] == nil)
+    #expect(requests[2].body.isEmpty)
+  }
+
+  @Test func aFailureDoesNotInheritTheLastResponse() async throws {
+    let count = Atomic<Int>(0)
+    let address: String = try await self.route.listenRaw { connection in
+      guard count.add(1, ordering: .relaxed).oldValue == 0 else { return }
+      try await connection.write(Array("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n".utf8))
+    }
+    try await self.route.deliver(to: address)
+    await #expect(throws: WebhookError.self) { try await self.route.deliver(to: address) }
+  }
+
+  @Test func aLineEndInAFieldIsNeverSent() async throws {
+    let address: String = try await self.route.listen()
+    let request = Webhooks.Request(url: "http://\(address)/", body: [], contentType: "a\r\nB: c")
+    await #expect(throws: EffectFailure.giveUp("a header field is not valid")) {
+      try await self.route.courier.attempt(.init(receiver: address, request: request))
+    }
+    #expect(self.route.requests.withLock { $0.isEmpty })
   }
 
   @Test func responsesDecideWhatFollows() async throws {
@@ -133,12 +189,12 @@ struct DeliveryTests {
     let other: String = try await self.route.listen()
     var courier: Courier = self.route.courier
     courier.allowed = try AllowedReceivers([listed])
-    try await courier.deliver(.init(receiver: listed), as: "7")
+    try await courier.attempt(.init(receiver: listed), as: "7")
     // The URL decides, and not the name of the queue.
     let request = Webhooks.Request(url: "http://\(other)/", body: [])
     for message in [Webhooks.Effect(receiver: other), .init(receiver: listed, request: request)] {
       await #expect(throws: WebhookError("\(other) is not in ALLOWED_RECEIVERS")) {
-        try await courier.deliver(message, as: "8")
+        try await courier.attempt(message, as: "8")
       }
     }
     #expect(self.route.requests.withLock { $0.count } == 1)
@@ -158,7 +214,16 @@ struct DeliveryTests {
     try await self.route.deliver(to: address)
   }
 
+  @Test func endlessInterimResponsesAreCutShort() async throws {
+    let address: String = try await self.route.listenRaw { connection in
+      while true { try await connection.write(Array("HTTP/1.1 103 Early Hints\r\n\r\n".utf8)) }
+    }
+    await #expect(throws: WebhookError.self) { try await self.route.deliver(to: address) }
+  }
+
   @Test(arguments: [
+    ("HTTP/1.1 200 OK\r\nContent-Length:0\r\n\r\n", true),
+    ("HTTP/1.1 200\r\nContent-Length: 0\r\n\r\n", true),
     ("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nServer-Timing: a\r\n\r\n", true),
     ("HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n", true),
     ("HTTP/1.1 999 Denied\r\nContent-Length: 0\r\n\r\n", false),
@@ -177,7 +242,7 @@ struct DeliveryTests {
     var courier: Courier = self.route.courier
     courier.timeoutSeconds = 0.01
     await #expect(throws: WebhookError("no response within 0.01 s")) {
-      try await courier.deliver(.init(receiver: address), as: "7")
+      try await courier.attempt(.init(receiver: address), as: "7")
     }
   }
 

@@ -22,9 +22,22 @@ struct ReceiverTests {
   func theHostInTheURLIsTheOneThatIsChecked(text: String, url: String, isAllowed: Bool) throws {
     let allowed = try AllowedReceivers(["LOCALHOST", "127.0.0.1:9000", "[::0:1]:9000"])
     let receiver: Receiver = try #require(Receiver(text))
-    #expect(receiver.url.absoluteString == url)
+    #expect(receiver.url == url)
     #expect(Receiver(url)?.address == receiver.address)
     #expect((allowed.rejection(of: receiver) == nil) == isAllowed)
+  }
+
+  @Test(arguments: [
+    ("http://localhost", "/"), ("http://localhost?a=b", "/?a=b"),
+    ("http://localhost/a?b=c%2F%3d&d[]=e|f", "/a?b=c%2F%3d&d[]=e|f"),
+    ("http://localhost//a/../b/./%2e%", "//a/../b/./%2e%"), ("http://localhost/a#b?c", "/a"),
+    ("http://localhost/ü %2F", "/%C3%BC%20%2F"), ("http://localhost/\u{301}", "/%CC%81"),
+    ("http://localhost?@127.0.0.2/", "/?@127.0.0.2/"),
+  ])
+  func thePathAndTheQueryStayAsGiven(text: String, target: String) throws {
+    let receiver: Receiver = try #require(Receiver(text))
+    #expect(receiver.origin == "http://localhost:80" && receiver.target == target)
+    #expect(Receiver(receiver.url)?.target == target)
   }
 
   @Test(arguments: [
@@ -32,6 +45,7 @@ struct ReceiverTests {
     "http://localhost@127.0.0.2/", "http://localhost:80@127.0.0.2/", "http://@localhost/",
     #"http://localhost\@127.0.0.2/"#, "http://%6cocalhost/", "http://127.1/", "http://[::1%25lo]/",
     "http://localhost:0/", "http://localhost:65616/", "http://localhost\r\n/",
+    "http://localhost/a\r\nb", "http://localhost/\0", "localhost/?a=http://localhost/",
   ])
   func ambiguousReceiversAreRejected(text: String) {
     #expect(Receiver(text) == nil)
@@ -44,9 +58,9 @@ struct ReceiverTests {
     }
   }
 
-  @Test func anEmptyListAllowsNoneAndAMissingOneAll() throws {
+  @Test func anEmptyListAllowsNone() throws {
     let receiver: Receiver = try #require(Receiver("localhost:80"))
     #expect(try AllowedReceivers([]).rejection(of: receiver) != nil)
-    #expect(try AllowedReceivers(nil).rejection(of: receiver) == nil)
+    #expect(Main.list(in: "WEBHOOKS_UNSET_VARIABLE").isEmpty)
   }
 }

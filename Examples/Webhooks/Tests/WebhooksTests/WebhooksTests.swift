@@ -70,6 +70,25 @@ import Testing
   }
 }
 
+@Test func onlyUnorderedMessagesOvertakeOneThatFails() async throws {
+  try await TestCluster.run { directory in
+    Webhooks.Machine(in: directory)
+  } alongside: { server in
+    try await server.performEffects { message, _ in
+      if message.request?.body == [0] { throw WebhookError("503") }
+    }
+  } body: { cluster in
+    let server = try await cluster.leader
+    #expect(try await server.call(.post, "/?to=localhost:1&order=some").hasPrefix("400"))
+    for target in ["/?to=localhost:1", "/?to=localhost:1&order=any"] {
+      for byte: UInt8 in [0, 1] { _ = try await server.call(.post, target, body: [byte]) }
+    }
+    try await cluster.wait { try await server.call(.get, "/4") == "200 delivered in attempt 1\n" }
+    let queues: [String?] = try await server.pendingEffects().map(\.queue)
+    #expect(queues == ["localhost:1", "localhost:1", "localhost:1/unordered"])
+  }
+}
+
 @Test func requestsAndMessagesOfVersion1SurviveAnUpgrade() async throws {
   try await TestCluster.run { directory in
     Version1.Machine(in: directory)
