@@ -33,7 +33,7 @@ struct ErasureTests {
 
   /// The numbers of the servers whose Raft logs have the secret.
   private static func holders(in cluster: TestCluster<some Any>) throws -> [Int] {
-    try (1...3).filter { try Self.hasSecret(at: "/data", on: cluster.disk($0)) }
+    try (1...3).filter { try Self.hasSecret(at: "/", on: cluster.disk($0)) }
   }
 
   private static func addAndDelete(at server: RaftServer<People.Machine>, isSecure: Bool = true)

@@ -15,7 +15,7 @@ struct ArchiveReplacementTests {
     let staged: Timestamp
   }
 
-  private static func record() async throws -> Recording {
+  private static func record(resting rest: Duration = .seconds(10)) async throws -> Recording {
     let recording = Guarded<Recording?>(nil)
     try await ReplacementSite.run(isArchiving: true) { site in
       let cluster: ReplacementSite.Cluster = site.cluster
@@ -32,7 +32,7 @@ struct ArchiveReplacementTests {
       }
       try await cluster.advance(by: .seconds(2))
       try await cluster.leader(of: "a").write(4)
-      try await cluster.advance(by: .seconds(10))
+      try await cluster.advance(by: rest)
       let result = Recording(site: site.archive, start: start, staged: staged.withLock { $0 })
       recording.withLock { $0 = result }
     }
@@ -41,7 +41,8 @@ struct ArchiveReplacementTests {
 
   @Test("The end has the successor, although the archived registry lacks its swap")
   func staleRegistry() async throws {
-    let recording: Recording = try await Self.record()
+    // A registry that ended less early would take the groups back to its own end.
+    let recording: Recording = try await Self.record(resting: .seconds(100))
     try recording.site.cutLog(0, after: recording.staged)
     #expect(try await recording.site.states(until: .end) == ["a": [1, 4], "b": [7, 8]])
     #expect(try await recording.site.states(until: .end, group: "a") == ["a": [1, 4]])

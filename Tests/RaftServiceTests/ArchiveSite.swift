@@ -78,3 +78,12 @@ final class ArchiveSite: Sendable {
     try self.files.renameDirectory(self.root + "-away", to: self.root)
   }
 }
+
+extension BackupSchedule {
+  /// The same schedule, which keeps only its newest backups.
+  var withoutDailyBackups: BackupSchedule {
+    var schedule: BackupSchedule = self
+    schedule.dailyRetention = nil
+    return schedule
+  }
+}

@@ -153,6 +153,7 @@ struct BackupRestoreTests {
       try await expectFailure(Journal(), "is not a backup")
       let newer = try await site.cluster(Newer(), in: "newer", of: 1)[0]
       try await newer.write(1, within: Self.limit)
+      try files.remove(bad)
       try await newer.backUp(to: bad)
       await site.stopAll()
       try await expectFailure(Journal(), "needs version 2")

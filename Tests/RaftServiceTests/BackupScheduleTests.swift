@@ -48,7 +48,9 @@ struct BackupScheduleTests {
       let root = root ?? "\(site.directory)/backups"
       try Self.files.createDirectoryDurably(root)
       try await body(
-        Site(server: server, root: root, scheduler: BackupScheduler(.init(in: root, keeping: 2))))
+        Site(
+          server: server, root: root,
+          scheduler: BackupScheduler(BackupSchedule(in: root, keeping: 2).withoutDailyBackups)))
     }
   }
 
@@ -139,7 +141,8 @@ struct BackupScheduleTests {
       let (clock, registry) = (ManualClock.calendar, try hosts[1].registry)
       let files = UnreliableFiles()
       let scheduler = try BackupScheduler(
-        BackupSchedule(in: hosts.directory, every: .seconds(2), keeping: 2), files: files)
+        BackupSchedule(in: hosts.directory, every: .seconds(2), keeping: 2).withoutDailyBackups,
+        files: files)
       let directory = try "\(hosts.directory)/\(#require(registry.node.metrics.cluster))"
       /// The numbers of the backups, negative for incomplete ones.
       func step() async throws -> [Int] {
@@ -257,7 +260,7 @@ struct BackupScheduleTests {
   func hosts() async throws {
     let root = try TemporaryDirectory(prefix: "raft-backups-")
     defer { root.remove() }
-    let schedule = BackupSchedule(in: root.path, every: .seconds(1), keeping: 1)
+    let schedule = BackupSchedule(in: root.path, every: .seconds(1), keeping: 1).withoutDailyBackups
     try await Hosts.with(3) {
       $0.server.backups = schedule
     } body: { hosts in

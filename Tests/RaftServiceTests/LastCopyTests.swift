@@ -78,6 +78,7 @@ struct LastCopyTests {
         try await cluster.wait { try cluster[1].backups?.report.newest != nil }
         try await cluster.stop(1, losingDisk: true)
       }
+      cluster.isCheckedAtEnd = false
     }
     #expect(try self.site.files.names(in: self.site.root).count == 2)
   }
@@ -96,7 +97,7 @@ struct LastCopyTests {
       try await cluster.start(1)
       await cluster.clock.sleep(for: .seconds(10))
       #expect(try await "\(cluster[1].readiness)".contains("has backups of their cluster"))
-      try await cluster.stop(1)
+      cluster.isCheckedAtEnd = false
     }
   }
 

@@ -42,7 +42,7 @@ final class TestBucket: Sendable {
     try? self.files.createDirectory(self.directory(of: id))
     return BackupSchedule(
       in: self.directory(of: id), every: .seconds(seconds), keeping: count, logEvery: .seconds(1)
-    ) { try await self.put($0) }
+    ) { try await self.put($0) }.withoutDailyBackups
   }
 
   private func put(_ file: BackupUpload.File) async throws {

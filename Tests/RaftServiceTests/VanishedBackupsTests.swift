@@ -60,6 +60,8 @@ struct VanishedBackupsTests {
   func unmounted(isMountedWhileStopped: Bool) async throws {
     try await self.run { cluster in
       try await cluster.wait { await (try cluster[1]).status.health?.lastBackup != nil }
+      // A new backup of the same second would have the name of the former one.
+      await cluster.clock.sleep(for: .seconds(1))
       try await cluster.stop(1)
       try self.unmount()
       try await cluster.restart(1)

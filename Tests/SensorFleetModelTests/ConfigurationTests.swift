@@ -189,6 +189,7 @@ struct ConfigurationTests {
     }
     #expect(fleet.database == "plant")
     #expect(fleet.digest != before.digest)
+    #expect(String(decoding: fleet.bytes, as: UTF8.self).contains(#""database":"plant""#))
     #expect(try FleetConfiguration(json: JSONDocument(fleet.bytes).root) == fleet)
   }
 

@@ -66,13 +66,13 @@ struct ArchiveContents: Sendable {
     return first...last
   }
 
-  /// Estimates the archive's interval in seconds, which no file records, from each server's most recent files.
-  func intervalEstimate(overLast seconds: Int) -> Int {
-    let longestPauses: [Int] = self.roundTimes.values.compactMap { times in
-      let recent: Int = (times.last ?? 0) - seconds
-      return zip(times, times.dropFirst()).filter { $1 > recent }.map { $1 - $0 }.max()
+  /// The usual number of seconds between a server's most recent files, since no file records the interval.
+  var usualInterval: Int {
+    let medians: [Int] = self.roundTimes.values.compactMap { times in
+      let pauses: [Int] = zip(times, times.dropFirst()).suffix(9).map { $1 - $0 }.sorted()
+      return pauses.isEmpty ? nil : pauses[pauses.count / 2]
     }
-    return longestPauses.min() ?? 0
+    return medians.min() ?? 0
   }
 
   /// Returns the last few names of each server by number, together with the last few by time.

@@ -43,7 +43,7 @@ struct ArchiveConversion<Machine: StateMachine>: Sendable {
   var eventBytesMax: Int = LogArchive.eventBytesMax
   /// Whether a state may contradict the digests in its log.
   var acceptsDifferences: Bool = false
-  /// The numbers of the logs that go to their own ends instead of to the point; see ``CommonMoment``.
+  /// The numbers of the logs that go to their own ends instead of to the point; see ``JointEnd``.
   var stoppedLogs: Set<UInt64> = []
   /// The maximum number of sections in memory at once, unless a single log has more.
   var sectionsMax = 250_000

@@ -135,21 +135,21 @@ extension LogArchive {
       }
       var found: LogArchive = try await archive(for: point, isWhole: isChecking)
       if point == .end { try found.requireKnownEnd(of: group) }
-      var moment: CommonMoment?
+      var joint: JointEnd?
       if point == .end, group == nil, found.isOfHost {
-        moment = CommonMoment(of: try await found.findLiveHistories(), in: reader.contents)
+        joint = JointEnd(of: try await found.findLiveHistories(), in: reader.contents)
       }
-      if let moment {
+      if let joint {
         found = try await archive(
-          for: .time(moment.time), isWhole: isChecking || !moment.stoppedLogs.isEmpty)
+          for: .time(joint.time), isWhole: isChecking || !joint.stoppedLogs.isEmpty)
       }
       var backup: ReplayedBackup = try await ArchiveConversion(
-        archive: found, point: moment.map { .time($0.time) } ?? point, scratch: scratch,
+        archive: found, point: joint.map { .time($0.time) } ?? point, scratch: scratch,
         isChecked: isChecking, logger: logger, progress: progress, machine: machine,
         eventBytesMax: eventBytesMax, acceptsDifferences: acceptsDifferences,
-        stoppedLogs: moment?.stoppedLogs ?? []
+        stoppedLogs: joint?.stoppedLogs ?? []
       ).write(group, to: target)
-      backup.completeThrough = moment?.time ?? backup.completeThrough
+      backup.completeThrough = joint?.time ?? backup.completeThrough
       return backup
     }
     let result: Result<ReplayedBackup, any Error>

@@ -128,7 +128,11 @@ extension ArchiveReader {
   /// minutes. A longer interval is inferred from the spacing of each server's most recent files.
   private var lagMax: Int {
     let intervalMin: Int = 600
-    return 60 + 3 * max(intervalMin, self.contents.intervalEstimate(overLast: intervalMin))
+    let longestPauses: [Int] = self.contents.roundTimes.values.compactMap { times in
+      let recent: Int = (times.last ?? 0) - intervalMin
+      return zip(times, times.dropFirst()).filter { $1 > recent }.map { $1 - $0 }.max()
+    }
+    return 60 + 3 * max(intervalMin, longestPauses.min() ?? 0)
   }
 
   /// Returns whether a group was removed, as shown by a complete backup that began after its log

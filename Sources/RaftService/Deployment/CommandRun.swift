@@ -103,7 +103,8 @@ final class CommandRun: Sendable {
     do throws(SpawnError) {
       defer { close(ends[1]) }
       process = try spawnProcess(
-        words, environment: environ, input: inputEnds[0], output: nil, errors: ends[1])
+        words, environment: environ, input: input.isEmpty ? nil : inputEnds[0], output: nil,
+        errors: ends[1])
     } catch {
       return .notStarted(code: error.code)
     }

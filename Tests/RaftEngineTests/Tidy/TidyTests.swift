@@ -186,7 +186,9 @@ struct TidyTests {
     var targets: [String: String] = [:]
     for directory in ["Sources", "Tools", "Examples/SensorFleet"] {
       for name in try SourceTree.names(in: directory) where !name.hasSuffix(".md") {
-        targets[name] = "\(directory)/\(name)"
+        // A system library's directory has the name of that library, and its target a prefix too.
+        let isSystemLibrary: Bool = ["CSQLite", "COpenSSL", "CRocksDB"].contains(name)
+        targets[isSystemLibrary ? "CRaft\(name.dropFirst())" : name] = "\(directory)/\(name)"
       }
     }
     return targets

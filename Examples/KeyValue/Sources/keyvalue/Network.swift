@@ -31,8 +31,7 @@ struct Network: Sendable {
   /// Passes the messages that arrive at this address to a node.
   func listen<Machine>(at address: String, for node: RaftNode<Machine>) async throws -> HTTPServer {
     let receiver = MessageReceiver(for: node)
-    var configuration = HTTPServer.Configuration(limits: .replication, handlerTimeout: nil)
-    configuration.browserGuard = HTTPServer.BrowserGuard()
+    let configuration = HTTPServer.Configuration(limits: .replication, handlerTimeout: nil)
     return try await HTTPServer.bind(
       to: SocketAddress(parsing: address), on: self.loop, configuration
     ) { post in

@@ -6,7 +6,7 @@ import Raft
 /// group went to its own end, one could have a credit whose debit another lacks. So all go to the earliest
 /// of those ends. A log that ends much earlier than the others has stopped. It would take all groups back
 /// with it, so it goes to its own end, and is named.
-struct CommonMoment: Sendable {
+struct JointEnd: Sendable {
   let time: Timestamp
   /// The numbers of the logs that have stopped, with 0 for the registry.
   let stoppedLogs: Set<UInt64>
@@ -16,7 +16,7 @@ struct CommonMoment: Sendable {
   /// - Parameter histories: The logs of the registry and of the existing groups, as read through their ends.
   init?(of histories: [ArchivedHistory], in contents: ArchiveContents) {
     // The servers report an archive as behind after the same time.
-    let lagMax: Int = 60 + 3 * contents.intervalEstimate(overLast: 600)
+    let lagMax: Int = 60 + 3 * contents.usualInterval
     let lastRound: Int = contents.lastEnds.joined().map(\.time).max() ?? 0
     let recentHosts: [[ArchiveName]] = contents.lastEnds.filter { $0[0].time >= lastRound - lagMax }
     let haveStoppedInOrder: Bool =

@@ -6,7 +6,7 @@ import Testing
 @testable import RaftService
 
 @Suite("The end of the archive of hosts is one moment")
-struct CommonMomentTests {
+struct JointEndTests {
   private typealias Cluster = TestCluster<RaftHost<Entries>>
 
   private let site: ArchiveSite
@@ -52,7 +52,7 @@ struct CommonMomentTests {
   }
 
   @Test("No group has a write whose cause another lacks")
-  func oneMoment() async throws {
+  func sameTime() async throws {
     try await self.loseDebits(for: .seconds(5))
     #expect(try await self.site.states(until: .end) == ["debits": [1], "credits": [1]])
     #expect(try await self.site.numbers(until: .end, group: "credits") == [1, 2, 3])
