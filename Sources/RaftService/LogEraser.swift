@@ -65,6 +65,8 @@ struct LogEraser<Machine: StateMachine> {
   }
 
   private mutating func erase(_ replica: RaftServer<Machine>) {
+    // A store that is short of space would decline, and would not be asked again.
+    guard replica.node.metrics.storageTrouble == nil else { return }
     let end: LogIndex = replica.node.metrics.purged.nextIndex
     guard
       exchange(&self.progress[ObjectIdentifier(replica), default: Progress()].erasedEnd, with: end)

@@ -91,6 +91,36 @@ struct ErasureTests {
     }
   }
 
+  @Test("Rows that were written over several rounds stay in no file that is used again")
+  func reusedFiles() async throws {
+    try await TestCluster.run {
+      People.Machine(in: $0)
+    } body: { cluster in
+      try await cluster.leader.write(Run(text: "PRAGMA secure_delete = ON"))
+      for _ in 0..<66 {
+        try await cluster.leader.write(Run(text: "INSERT INTO people VALUES ('\(Self.secret)')"))
+        await cluster.clock.sleep(for: .seconds(1))
+      }
+      try await cluster.leader.write(Run(text: "DELETE FROM people"))
+      await cluster.clock.sleep(for: .seconds(120))
+      #expect(try Self.holders(in: cluster) == [])
+    }
+  }
+
+  @Test("A new leader keeps its entries for the former one")
+  func formerLeader() async throws {
+    try await TestCluster.run {
+      People.Machine(in: $0)
+    } body: { cluster in
+      try await Self.addAndDelete(at: cluster.leader)
+      try await cluster.crash(.leader)
+      let leader: RaftServer<People.Machine> = try await cluster.leader
+      try await leader.write(Run(text: "DELETE FROM people"))
+      await cluster.clock.sleep(for: .seconds(65))
+      #expect(leader.node.metrics.purged == nil)
+    }
+  }
+
   @Test("A leader keeps its entries for a member that is down, but only for an hour")
   func absentMember() async throws {
     try await TestCluster.run {

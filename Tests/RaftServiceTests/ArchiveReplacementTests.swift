@@ -42,7 +42,7 @@ struct ArchiveReplacementTests {
   @Test("The end has the successor, although the archived registry lacks its swap")
   func staleRegistry() async throws {
     // A registry that ended less early would take the groups back to its own end.
-    let recording: Recording = try await Self.record(resting: .seconds(100))
+    let recording: Recording = try await Self.record(resting: .seconds(150))
     try recording.site.cutLog(0, after: recording.staged)
     #expect(try await recording.site.states(until: .end) == ["a": [1, 4], "b": [7, 8]])
     #expect(try await recording.site.states(until: .end, group: "a") == ["a": [1, 4]])

@@ -323,9 +323,10 @@ extension Engine {
     }.min()
   }
 
-  /// The first entry in a leader's log that some peer lacks, even one that does not respond.
+  /// The first entry in a leader's log that some peer may lack, even one that does not respond.
   package var firstUnreplicated: LogIndex? {
-    self.lead?.progress.compactMap { $0.matched?.next }.filter { $0 >= self.log.first }.min()
+    self.lead?.progress.map { $0.matched?.next ?? self.log.first }.filter { $0 >= self.log.first }
+      .min()
   }
 
   private func isResponsive(_ progress: Progress) -> Bool {

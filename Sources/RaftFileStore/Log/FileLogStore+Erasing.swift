@@ -8,6 +8,8 @@ extension FileLogStore: ErasingStore {
     shared.withLock { state in
       state.jobs.append {
         Self.attempt(shared, writer) { (writer) throws(StorageError) in
+          // The new segment must not overwrite a spare, whose rest would stay behind its records.
+          try writer.removeSpares()
           if let written = try writer.endSegmentForErasure() {
             shared.withLock { $0.disk.note(written, entries: nil) }
           }

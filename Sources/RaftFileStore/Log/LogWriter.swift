@@ -173,9 +173,10 @@ struct LogWriter: Sendable {
     return (self.current, ranges)
   }
 
-  /// Begins a new segment if the current one has entries, and the disk has room for that.
+  /// Begins a new segment if the current one has records, and the disk has room for that.
   mutating func endSegmentForErasure() throws(StorageError) -> CommitResult? {
-    guard self.segments.last?.highest != nil, !self.isIndexPartial, !self.reserve.ledger.isLow
+    guard self.encoder.position.offset > self.preludeEnd, !self.isIndexPartial,
+      !self.reserve.ledger.isLow
     else {
       return nil
     }

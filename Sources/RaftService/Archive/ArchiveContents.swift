@@ -66,15 +66,6 @@ struct ArchiveContents: Sendable {
     return first...last
   }
 
-  /// The usual number of seconds between a server's most recent files, since no file records the interval.
-  var usualInterval: Int {
-    let medians: [Int] = self.roundTimes.values.compactMap { times in
-      let pauses: [Int] = zip(times, times.dropFirst()).suffix(9).map { $1 - $0 }.sorted()
-      return pauses.isEmpty ? nil : pauses[pauses.count / 2]
-    }
-    return medians.min() ?? 0
-  }
-
   /// Returns the last few names of each server by number, together with the last few by time.
   static func newest(among names: [ArchiveName]) -> Set<ArchiveName> {
     var newest: Set<ArchiveName> = []

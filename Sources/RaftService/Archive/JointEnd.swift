@@ -7,6 +7,11 @@ import Raft
 /// of those ends. A log that ends much earlier than the others has stopped. It would take all groups back
 /// with it, so it goes to its own end, and is named.
 struct JointEnd: Sendable {
+  /// A log that ends earlier than this before the newest has stopped.
+  ///
+  /// It is fixed, since no file records the archive's interval, and a quiet archive does not show it.
+  private static let lagMax: Duration = .seconds(120)
+
   let time: Timestamp
   /// The numbers of the logs that have stopped, with 0 for the registry.
   let stoppedLogs: Set<UInt64>
@@ -15,18 +20,18 @@ struct JointEnd: Sendable {
   ///
   /// - Parameter histories: The logs of the registry and of the existing groups, as read through their ends.
   init?(of histories: [ArchivedHistory], in contents: ArchiveContents) {
-    // The servers report an archive as behind after the same time.
-    let lagMax: Int = 60 + 3 * contents.usualInterval
-    let lastRound: Int = contents.lastEnds.joined().map(\.time).max() ?? 0
-    let recentHosts: [[ArchiveName]] = contents.lastEnds.filter { $0[0].time >= lastRound - lagMax }
-    let haveStoppedInOrder: Bool =
-      !recentHosts.isEmpty && recentHosts.allSatisfy { $0.contains(where: \.isOfStoppingHost) }
     let ends: [Timestamp] = histories.compactMap(\.lastRestorableTime)
-    guard !haveStoppedInOrder, let latest = ends.max(),
-      let time = ends.filter({ $0 + .seconds(lagMax) >= latest }).min()
+    guard let latest = ends.max(), let time = ends.filter({ $0 + Self.lagMax >= latest }).min()
     else { return nil }
     self.time = time
     self.stoppedLogs = Set(
       histories.filter { $0.lastRestorableTime ?? .epoch < time }.map(\.number))
+    // A host whose last round was before all these ends had left its groups to the others.
+    let hosts: [[ArchiveName]] = contents.lastEnds.filter { $0[0].time >= time.unixSeconds }
+    let hasStoppedLog: Bool = ends.contains { $0 < time }
+    if !hasStoppedLog, !hosts.isEmpty, hosts.allSatisfy({ $0.contains(where: \.isOfStoppingHost) })
+    {
+      return nil
+    }
   }
 }

@@ -31,13 +31,18 @@ struct FormerBackups: Sendable {
     return nil
   }
 
-  /// Returns the members in the newest backup that can be read; for hosts, those of one group.
+  /// Returns the members in the newest backup that can be read; for hosts, those of one group or of a base.
   private func lastMembership(in directory: String) async -> Membership? {
     let backups: [ScheduledBackup]? = try? await self.volume.run {
       try ScheduledBackup.all(in: directory, $0)
     }
-    for backup in (backups ?? []).reversed() {
-      var path: String = FilePath.joining(directory, backup.name)
+    // The backup of hosts may be older than their first group, which only their archived log has then.
+    let logs: String = ArchiveName.directory(beside: directory)
+    let names: [String]? = try? await self.volume.run { try ArchiveName.names(in: logs, $0) }
+    let paths: [String] =
+      (names ?? []).filter { $0.hasSuffix(".base") }.map { FilePath.joining(logs, $0) }
+      + (backups ?? []).map { FilePath.joining(directory, $0.name) }
+    for var path in paths.reversed() {
       if let group = try? await HostBackupInfo.read(path, on: self.volume).groups.first {
         path = FilePath.joining(path, group.file)
       }
