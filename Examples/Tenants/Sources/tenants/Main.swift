@@ -74,7 +74,11 @@ enum Main {
       switch request.method {
       case .put: try await host.createGroup(name)
       case .delete: try await host.removeGroup(name)
-      case .post: try await host.group(name).write(AddNote(text: request.text))
+      case .post:
+        guard let text = String(validating: request.body, as: UTF8.self) else {
+          return .text("a note must be UTF-8\n", .badRequest)
+        }
+        try await host.group(name).write(AddNote(text: text))
       default:
         let notes: [String] = try await host.group(name).query("SELECT text FROM notes ORDER BY id")
         return .text(notes.map { "\($0)\n" }.joined())
