@@ -7,7 +7,7 @@ extension RaftNode {
   ///   - consistency: How current the state must be.
   ///   - limit: How long to retry.
   ///   - name: The name under which the body is measured; `nil` if it is not, or measures itself.
-  ///   - gate: Counts the wait for the machine; `nil` for a read that no overload may reject.
+  ///   - gate: Counts the whole wait; `nil` for a read that no overload may reject.
   ///   - body: Reads the machine.
   package func read<Value: Sendable>(
     _ consistency: ReadConsistency, retryingFor limit: Duration, named name: CallName? = nil,
@@ -34,23 +34,15 @@ extension RaftNode {
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
     let deadline = self.clock.deadline(in: limit)
-    var rejection: ClusterError?
-    let value = try await self.retry(consistency, until: deadline) {
-      () throws(ReadError) -> Value? in
-      do throws(ClusterError) { try gate?.enter(within: limit) } catch {
-        rejection = error
-        return nil
-      }
-      var isServed: Bool = false
-      defer { gate?.leave(isServed: isServed) }
+    // Reads that wait for a write count too: that write may itself wait behind the earlier reads.
+    try gate?.enter(within: limit)
+    var value: Value?
+    defer { gate?.leave(isServed: value != nil) }
+    value = try await self.retry(consistency, until: deadline) { () throws(ReadError) -> Value? in
       // A short limit is meant for the leader, and not for the batch that is being applied.
-      let value: Value? = try await self.read(
-        waitingAtMost: max(deadline.remaining, .seconds(1)), named: name, body)
-      isServed = value != nil
-      return value
+      try await self.read(waitingAtMost: max(deadline.remaining, .seconds(1)), named: name, body)
     }
     if let value { return value }
-    if let rejection { throw rejection }
     guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
     throw ClusterError(.unavailable, "timeout: a slow query or command keeps the machine busy")
   }

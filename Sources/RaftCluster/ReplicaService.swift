@@ -26,6 +26,8 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
   package let observerTurns = Permits(1)
   /// Rejects the queries of the application and its clients while they overload the replica.
   package let queryGate: CallGate
+  /// The same for those that read the machine after a confirmation, since a failover stalls only them.
+  package let confirmedQueryGate: CallGate
   /// The number of calls that hold a lock, or wait for one.
   private let lockHolders = Guarded(0)
 
@@ -41,6 +43,7 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
     self.application = ApplicationRunner(forwarding: forwarding)
     self.stopping = Promise()
     self.queryGate = CallGate(for: "queries", clock: forwarding.node.clock)
+    self.confirmedQueryGate = CallGate(for: "queries", clock: forwarding.node.clock)
     self.migrator =
       forwarding.changeStore?.status.hasMigrations == true
       ? Migrator(forwarding, self.administration, until: self.stopping) : nil

@@ -62,7 +62,13 @@ extension RaftServer {
     _ consistency: ReadConsistency, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
-    try await self.read(named: .closure, consistency, within: limit, through: self.queryGate, body)
+    try await self.read(
+      named: .closure, consistency, within: limit, through: self.gate(for: consistency), body)
+  }
+
+  /// Returns the gate that counts the application's reads of the machine with this consistency.
+  func gate(for consistency: ReadConsistency) -> CallGate {
+    consistency == .local ? self.replica.queryGate : self.replica.confirmedQueryGate
   }
 
   /// Reads the state machine, and records the body's time in the metrics under `name`.
@@ -92,7 +98,7 @@ extension RaftServer {
     _ body: @escaping @Sendable (Machine) throws -> Value
   ) async throws -> Value {
     try await self.read(
-      throwingAs: .closure, consistency, within: limit, through: self.queryGate, body)
+      throwingAs: .closure, consistency, within: limit, through: self.gate(for: consistency), body)
   }
 
   /// Reads the state machine, and records the body in the metrics, as a failed call if it throws.

@@ -85,7 +85,7 @@ struct RocksDBTests {
         _ = try await client.write(.set(key: Key("key-\(number)"), value: "value-\(number)"))
       }
       // The log behind is purged: both get a snapshot of the map in RocksDB.
-      let (second, two) = try await start(Self.serve(2, []))
+      let (second, two) = try await start(Self.serve(2, ["--store", "memory"]))
       var (third, three) = try await start(Self.serve(3, kept))
       for (id, ready) in [(2, two), (3, three)] as [(NodeID, JSONNode)] {
         try await client.join(

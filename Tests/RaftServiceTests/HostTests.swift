@@ -45,13 +45,14 @@ struct HostTests {
       _ = try await hosts[1].group("a", within: .generous).backUp(to: backup)
       try await hosts[2].createGroup("copy", restoring: backup)
       let address = "\(try ServerLocation(data: "").raft)"
+      let singleBackup = "\(site.directory)/single.backup"
       let single = try await RaftServer(
         Entries(), at: address, in: "\(site.directory)/single", peers: [address])
       try await single.run {
         try await single.write(7, within: Self.limit)
-        _ = try await single.backUp(to: backup)
+        _ = try await single.backUp(to: singleBackup)
       }
-      try await hosts[0].createGroup("single", restoring: backup)
+      try await hosts[0].createGroup("single", restoring: singleBackup)
       #expect(try await hosts[1].write(8, to: "single") == 2)
       try await hosts[0].group("a", within: .generous).withLock("job") {
         _ = try await $0.write(4, within: .generous)

@@ -174,9 +174,10 @@ struct OtherTransportTests {
       "connectionsMax": { $0.connectionsMax = 1 }, "log": { $0.log = { _ in } },
       "snapshotTimeout": { $0.snapshotTimeout = .seconds(1) },
     ]
-    // `security` needs the trait TLS, and `idleTimeout` is not public.
+    // `security` needs the trait TLS, and `idleTimeout` is not public. `allowsPlainText` only
+    // lifts a check, so a transport that lacks the check ignores nothing.
     let all = Mirror(reflecting: TCPTransport.Configuration()).children.compactMap(\.label)
-    #expect(Set(all) == Set(changes.keys).union(["security", "idleTimeout"]))
+    #expect(Set(all) == Set(changes.keys).union(["security", "idleTimeout", "allowsPlainText"]))
     for (name, change) in changes {
       let error = await #expect(throws: ClusterError.self) {
         try await self.server(at: "a:1") {

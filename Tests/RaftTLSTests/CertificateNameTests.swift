@@ -11,7 +11,7 @@ import Testing
   "Whose certificates are accepted", .needsPrograms("openssl"), .realTime, .serialized,
   .timeLimit(.minutes(5)))
 struct CertificateNameTests {
-  /// The outcome of a request to a server that requires the right to operate.
+  /// The outcome of a request to a server that requires the right to write.
   private static func ask(
     _ server: String, as client: String, access: String? = nil,
     mode: ConnectionSecurity.Mode = .require
@@ -19,7 +19,7 @@ struct CertificateNameTests {
     try await EventLoop.with { loop in
       var configuration = HTTPServer.Configuration()
       configuration.security = try .tls(certificates: server, mode: mode)
-      configuration.screen = try AccessControl(file: access) { _ in }.authorize { _ in .operate }
+      configuration.screen = try AccessControl(file: access) { _ in }.authorize { _ in .write }
       let port = try await HTTPServer.bind(to: .loopback(port: 0), on: loop, configuration) {
         .text("hello \($0.identity?.name ?? "-")")
       }

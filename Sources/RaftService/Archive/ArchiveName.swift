@@ -12,20 +12,29 @@ struct ArchiveName: Hashable, Sendable {
     case end
   }
 
+  /// Whether a host's archive is complete, which the tag of its files of ends says.
+  enum HostState: CaseIterable {
+    /// It stops in order, and the archive has all that it has applied.
+    case stopping
+    /// It may apply more entries.
+    case running
+
+    var tags: Range<UInt32> { self == .stopping ? 0..<1 << 16 : 1 << 16..<1 << 22 }
+  }
+
   /// That of the newest scheduled backup when the file's entries had been applied.
   let number: Int
   /// In seconds since 1970.
   let time: Int
   let node: NodeID
-  /// A random number, which keeps the names of one second apart; see ``isOfStoppingHost``.
-  var tag = UInt32.random(in: Self.stoppingTags.upperBound ... .max)
+  /// A random number, which keeps the names of one second apart; see ``hostState``.
+  var tag = UInt32.random(in: HostState.running.tags.upperBound ... .max)
   var kind: Kind
 
-  /// The tags of the files of ends that a host writes while it stops in order.
-  static let stoppingTags: Range<UInt32> = 0..<1 << 16
-
-  /// Whether the archive has all that the file's host had applied when it stopped.
-  var isOfStoppingHost: Bool { self.kind == .end && Self.stoppingTags.contains(self.tag) }
+  /// What the host was doing that wrote this file of ends; `nil` if the name does not say, as in 0.7.0.
+  var hostState: HostState? {
+    self.kind == .end ? HostState.allCases.first { $0.tags.contains(self.tag) } : nil
+  }
 
   private var subdirectory: String { ScheduledBackup.padded(self.number) }
 

@@ -18,6 +18,8 @@ struct JointEnd: Sendable {
 
   /// Returns `nil` if no log is archived, or if the ends belong together since all hosts have stopped in order.
   ///
+  /// An archive that does not say how its hosts have ended keeps all its entries too.
+  ///
   /// - Parameter histories: The logs of the registry and of the existing groups, as read through their ends.
   init?(of histories: [ArchivedHistory], in contents: ArchiveContents) {
     let ends: [Timestamp] = histories.compactMap(\.lastRestorableTime)
@@ -29,9 +31,10 @@ struct JointEnd: Sendable {
     // A host whose last round was before all these ends had left its groups to the others.
     let hosts: [[ArchiveName]] = contents.lastEnds.filter { $0[0].time >= time.unixSeconds }
     let hasStoppedLog: Bool = ends.contains { $0 < time }
-    if !hasStoppedLog, !hosts.isEmpty, hosts.allSatisfy({ $0.contains(where: \.isOfStoppingHost) })
-    {
-      return nil
+    let hasLostHost: Bool = hosts.contains { files in
+      let states: [ArchiveName.HostState] = files.compactMap(\.hostState)
+      return states.contains(.running) && !states.contains(.stopping)
     }
+    guard hasStoppedLog || hosts.isEmpty || hasLostHost else { return nil }
   }
 }

@@ -259,7 +259,8 @@ final class LogArchiver: Sendable {
         if round.isLast, obstacle == nil { state.hasArchivedLastEntries = true }
         return state.hasArchivedLastEntries
       }
-      if isStopping, server.isRegistry { name.tag = .random(in: ArchiveName.stoppingTags) }
+      let hostState: ArchiveName.HostState = isStopping ? .stopping : .running
+      if server.isRegistry { name.tag = .random(in: hostState.tags) }
       writer = ArchiveWriter(name, in: directory.logs, table, on: self.volume)
       var encoder: EndEncoder = self.state.withLock { $0.encoder }
       // Write a full baseline if a group is ending, since a delta would round its last time down.

@@ -28,6 +28,8 @@ extension ClientRouter {
   struct Gates: Sendable {
     /// A few requests that are stuck at a failed server, while others pass, would look like a slow queue.
     private static var lengthMin: Int { 32 }
+    /// Linearizable queries may pile up further, since all servers share them during an overload.
+    private static var confirmedLengthMin: Int { 64 }
 
     private let writes: CallGate
     private let confirmedQueries: CallGate
@@ -36,7 +38,7 @@ extension ClientRouter {
     init(clock: any NodeClock) {
       self.writes = CallGate(for: "the client's writes", clock: clock, lengthMin: Self.lengthMin)
       self.confirmedQueries = CallGate(
-        for: "the client's queries", clock: clock, lengthMin: Self.lengthMin)
+        for: "the client's queries", clock: clock, lengthMin: Self.confirmedLengthMin)
       self.localQueries = CallGate(
         for: "the client's queries", clock: clock, lengthMin: Self.lengthMin)
     }

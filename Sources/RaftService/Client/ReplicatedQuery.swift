@@ -33,7 +33,9 @@ extension RaftServer {
     return try await self.node.clock.attending { () throws(ClusterError) in
       // An idle machine is read on the caller's thread.
       try await self.node.clock.inBackground { () throws(ClusterError) in
-        try await self.read(named: nil, consistency, within: limit, through: self.queryGate) {
+        try await self.read(
+          named: nil, consistency, within: limit, through: self.gate(for: consistency)
+        ) {
           query.result(on: $0, named: name, meter)
         }
       }
@@ -97,7 +99,7 @@ extension ReplicatedQuery {
     let result: Result<Response, Failure>
     do {
       result = try await server.node.read(
-        consistency, retryingFor: limit, through: server.queryGate
+        consistency, retryingFor: limit, through: server.gate(for: consistency)
       ) {
         self.result(on: $0, named: name, meter)
       }

@@ -48,6 +48,7 @@ struct SoloServer<Machine: JournalMachine>: Sendable {
       case .burst:
         try await solo.retryBehindBurst()
         try await solo.overload(&random)
+        try await solo.overloadWithReads()
       case .handover, .outcomes, .tenant, .carelessness, .pause, .lateRetries:
         preconditionFailure("\(episode) needs a cluster")
       }
@@ -245,6 +246,32 @@ struct SoloServer<Machine: JournalMachine>: Sendable {
       guard error?.mayHaveTakenEffect == true || applied.contains(number) == (error == nil) else {
         throw Violation("false response: write \(number) of an overload has got \(error as Any)")
       }
+    }
+  }
+
+  /// Reads that arrive too fast must be rejected, also while they wait for writes that wait for earlier reads.
+  private func overloadWithReads() async throws {
+    let work = SlowWork(taking: .milliseconds(20), slowCount: .max)
+    defer { work.end() }
+    let rejectionCount = Guarded(0)
+    let deadline = self.server.node.clock.deadline(in: Self.limit)
+    await withDiscardingTaskGroup { group in
+      while rejectionCount.withLock({ $0 }) < 50, await deadline.pause(for: .milliseconds(100)) {
+        group.addTask { try? await self.write([JobRecord(kind: .work)]) }
+        for _ in 0..<15 {
+          group.addTask {
+            do throws(ClusterError) {
+              try await self.server.read(.linearizable) { _ in SlowWork.perform(work.id) }
+            } catch {
+              if error.kind == .overloaded { rejectionCount.withLock { $0 += 1 } }
+            }
+          }
+        }
+      }
+      work.end()
+    }
+    guard !deadline.isOver else {
+      throw Violation("overload unnoticed: fewer than 50 reads are rejected")
     }
   }
 
