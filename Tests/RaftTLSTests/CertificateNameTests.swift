@@ -19,6 +19,7 @@ struct CertificateNameTests {
     try await EventLoop.with { loop in
       var configuration = HTTPServer.Configuration()
       configuration.security = try .tls(certificates: server, mode: mode)
+      configuration.clientCertificate = .optional
       configuration.screen = try AccessControl(file: access) { _ in }.authorize { _ in .write }
       let port = try await HTTPServer.bind(to: .loopback(port: 0), on: loop, configuration) {
         .text("hello \($0.identity?.name ?? "-")")
