@@ -97,7 +97,7 @@ struct Compaction: Sendable {
     }
   }
 
-  /// Has all that the log no longer needs after the last batch erased; call it before the next one.
+  /// Schedules the erasure of all bytes that are unused by now; call it between two batches.
   mutating func requestErasure(_ writer: inout LogWriter) throws(StorageError) {
     self.erasure.newest = writer.currentIndex.segment.header.number
     try writer.removeSpares()
